@@ -23,6 +23,7 @@
     <module>ssyncd-sources</module>
     <module>ssyncd-sinks</module>
     <module>ssyncd-files</module>
+    <module>ssyncd-data</module>
     <module>ssyncd-double</module>
     <module>ssyncd-testkit</module>
     <module>ssyncd-cli</module>
@@ -154,6 +155,11 @@
       <dependency>
         <groupId>io.ssyncd</groupId>
         <artifactId>ssyncd-files</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.ssyncd</groupId>
+        <artifactId>ssyncd-data</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

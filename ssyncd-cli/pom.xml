@@ -30,6 +30,10 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
+      <artifactId>ssyncd-data</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.ssyncd</groupId>
       <artifactId>ssyncd-double</artifactId>
     </dependency>
     <dependency>
