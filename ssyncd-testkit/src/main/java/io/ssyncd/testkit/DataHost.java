@@ -1,0 +1,152 @@
+package io.ssyncd.testkit;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * A host with an empty file system that has snapshots: btrfs on a loop device, or the pool {@value
+ * #POOL} of a zfs-fuse of its own. It is mounted in a namespace, whose holder clears up when its
+ * input ends: so also when this JVM is killed. Needs root, see {@link #missing}.
+ */
+public final class DataHost implements AutoCloseable {
+  /** The pool of every host with ZFS. */
+  public static final String POOL = "tank";
+
+  private static final long BYTES = 512L << 20;
+  private static final String PATH = "/usr/sbin:/sbin:" + System.getenv("PATH");
+
+  /** The kernel frees a loop device of {@code -o loop} with its last mount. */
+  private static final String BTRFS =
+      """
+      mkfs.btrfs -q -m single "$disk" >&2
+      mount -o loop "$disk" "$mount"
+      trap 'umount -l "$mount"; rm -f "$disk"' EXIT
+      """;
+
+  /** Its socket, its lock and its list of pools have fixed places. */
+  private static final String ZFS =
+      """
+      mount -t tmpfs own /run
+      mount -t tmpfs own /var/lib
+      mkdir /run/zfs /run/lock /var/lib/zfs
+      zfs-fuse -n --no-kstat-mount </dev/null >&2 &
+      fuse=$!
+      trap 'set +e; kill -9 $fuse; wait; rm -f "$disk"' EXIT
+      until [ -S /run/zfs/zfs_socket ] && zpool list >&2; do kill -0 $fuse; sleep 0.05; done
+      zpool create -m "$mount" %s "$disk" >&2
+      """
+          .formatted(POOL);
+
+  private static final String HOLDER =
+      """
+      set -eu
+      disk=$1 mount=$2
+      trap exit HUP INT PIPE TERM
+      truncate -s "$3" "$disk"
+      %s
+      echo ready
+      read -r _ || :
+      """;
+
+  private final Process holder;
+  private final Path mount;
+
+  private DataHost(Process holder, Path mount) {
+    this.holder = holder;
+    this.mount = mount;
+  }
+
+  /** Why this machine can have no such hosts, for a test that is skipped; or empty. */
+  public static Optional<String> missing() {
+    if (!NetworkNamespace.allowed()) {
+      return Optional.of("mounting needs root");
+    }
+    if (Files.exists(Path.of("/dev/zfs"))) {
+      return Optional.of("this machine has a ZFS of its own, which tests leave alone");
+    }
+    return Stream.concat(
+            Stream.of("mkfs.btrfs", "zfs-fuse").filter(each -> Command.find(each).isEmpty()),
+            Stream.of("/dev/loop-control", "/dev/fuse")
+                .filter(each -> !Files.exists(Path.of(each))))
+        .findFirst()
+        .map(what -> "there is no " + what + ": see scripts/install-packages long-tests");
+  }
+
+  /** One with 512 MiB of btrfs; {@code dir} is for it alone, and is made if it is not there. */
+  public static DataHost btrfs(Path dir) {
+    return btrfs(dir, BYTES);
+  }
+
+  /** The same of another size, at least 128 MiB. Only what is written takes room. */
+  public static DataHost btrfs(Path dir, long bytes) {
+    return start(dir.toAbsolutePath(), bytes, BTRFS);
+  }
+
+  /** One with 512 MiB of ZFS; {@code dir} is for it alone, and is made if it is not there. */
+  public static DataHost zfs(Path dir) {
+    return zfs(dir, BYTES);
+  }
+
+  /** The same of another size, at least 128 MiB. Only what is written takes room. */
+  public static DataHost zfs(Path dir, long bytes) {
+    return start(dir.toAbsolutePath(), bytes, ZFS);
+  }
+
+  private static DataHost start(Path dir, long bytes, String mounting) {
+    try {
+      Path mount = Files.createDirectories(dir.resolve("mnt"));
+      Path log = dir.resolve("host.log");
+      ProcessBuilder builder =
+          new ProcessBuilder("unshare", "-m", "sh", "-c", HOLDER.formatted(mounting), "data-host");
+      builder
+          .command()
+          .addAll(List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(bytes)));
+      builder.environment().put("PATH", PATH);
+      Process holder = builder.redirectError(log.toFile()).start();
+      if (holder.inputReader(StandardCharsets.UTF_8).readLine() == null) {
+        throw new IOException("no file system at " + mount + ": " + Files.readString(log));
+      }
+      return new DataHost(holder, mount);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Words before a command that is to run there and finds {@code zfs} and {@code btrfs}. */
+  public List<String> before() {
+    return List.of("nsenter", "-t", Long.toString(holder.pid()), "-m", "--", "env", "PATH=" + PATH);
+  }
+
+  /** Where the file system is, as the host sees it. */
+  public Path mount() {
+    return mount;
+  }
+
+  /** Where this process finds what the host has at an absolute path. */
+  public Path seen(Path inside) {
+    return Path.of("/proc/" + holder.pid() + "/root", inside.toString());
+  }
+
+  /** Runs a program there. */
+  public Command.Result run(String... command) {
+    return Command.run(Stream.concat(before().stream(), Stream.of(command)).toList());
+  }
+
+  /** Drops the file system. Who started programs there ends them first. */
+  @Override
+  public void close() {
+    try {
+      holder.getOutputStream().close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    holder.onExit().orTimeout(Command.LIMIT.toSeconds(), TimeUnit.SECONDS).join();
+  }
+}
