@@ -4,6 +4,7 @@ import io.ssyncd.log.Committed;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 
@@ -38,6 +39,9 @@ public interface ClusterLink {
 
   /** The members of the cluster, this one included, ordered by name. */
   List<Member> members();
+
+  /** The name or address at which a member is reached; empty if there is no such member. */
+  Optional<String> host(String member);
 
   /**
    * Whether this member leads the log, by what it last heard: another one may lead meanwhile. So

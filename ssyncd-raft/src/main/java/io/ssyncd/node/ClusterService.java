@@ -2,6 +2,8 @@ package io.ssyncd.node;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -24,11 +26,34 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   void start(ClusterLink link);
 
   /**
-   * This node leads, its table is up to date, and its sinks are written. The address that traffic
-   * comes to is drawn here once this is done, or when the promotion's deadline has passed.
+   * This node leads, and its table is up to date; its sinks are being written. The address that
+   * traffic comes to is drawn here once this is done, or when the promotion's deadline has passed.
    *
    * @param epoch log index of the entry that began the leadership
    * @param fence whether it lasts
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
+
+  /**
+   * What this node could not serve if it led, each in a few words that are the same on all members.
+   * Like a Pound that is away, it makes another member the better leader. Does not block.
+   */
+  default List<String> lacks() {
+    return List.of();
+  }
+
+  /** How far a member is behind: of heirs otherwise alike the least leads. Does not block. */
+  default long lag(String member) {
+    return 0;
+  }
+
+  /** On the node that was asked for {@link SyncNode#transfer}; if this fails, leadership stays. */
+  default CompletionStage<Void> beforeTransfer(String heir) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** The heir leads; the transfer is done when this is. */
+  default CompletionStage<Void> afterTransfer(String heir) {
+    return CompletableFuture.completedFuture(null);
+  }
 }

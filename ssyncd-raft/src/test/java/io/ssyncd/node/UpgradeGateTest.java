@@ -131,7 +131,13 @@ class UpgradeGateTest {
   /** As that member's own, but begun now. */
   private UpgradeGate gate(String member) {
     Members members =
-        new Members(cluster.logs.get(member), member, Duration.ZERO, true, NodeConfig.CLOCK_LIMIT);
+        new Members(
+            cluster.logs.get(member),
+            member,
+            Duration.ZERO,
+            true,
+            NodeConfig.CLOCK_LIMIT,
+            any -> 0);
     return new UpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
   }
 

@@ -310,7 +310,7 @@ public final class Promotion {
       return;
     }
     sinks.writeWhatIsDue();
-    if (!verified && sinks.allWritten() && areServicesReady(now)) {
+    if (!verified && areServicesReady(now) && sinks.allWritten()) {
       verified = true;
       if (state.now() == NodeState.WRITING) {
         to(NodeState.VERIFIED, "every sink was written");
@@ -329,7 +329,7 @@ public final class Promotion {
     }
   }
 
-  /** They begin when the sinks are written. */
+  /** They begin with the sinks: a Pound that is never written must not keep them from it. */
   private boolean areServicesReady(LeaderTerm now) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {

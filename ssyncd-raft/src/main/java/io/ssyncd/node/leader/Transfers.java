@@ -12,6 +12,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.Members;
+import io.ssyncd.node.service.ClusterServices;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -55,6 +56,7 @@ public final class Transfers {
   private final NodeLoop loop;
   private final ReplicatedLog raft;
   private final Members members;
+  private final ClusterServices services;
   private final Backoff askPause;
   private boolean handingOn;
   private long elsewhereSince;
@@ -71,7 +73,13 @@ public final class Transfers {
   private volatile @Nullable Warning deafWarning;
 
   public Transfers(
-      NodeConfig config, NodeTuning tuning, NodeLoop loop, ReplicatedLog raft, Members members) {
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      ReplicatedLog raft,
+      Members members,
+      ClusterServices services) {
+    this.services = services;
     this.tuning = tuning;
     this.witness = config.witness();
     this.draws = config.promotion().drawsAddress();
@@ -120,7 +128,7 @@ public final class Transfers {
       // meanwhile. Elsewhere its Pound may be one that is started once it leads.
       boolean back = draws && raft.status().role() == Role.LEADER;
       Optional<String> lacks = back ? members.lacks(best.get(), lastHealth) : Optional.empty();
-      return lacks.isPresent() ? refused(lacks.get()) : raft.transfer(best.get());
+      return lacks.isPresent() ? refused(lacks.get()) : services.transfer(raft, best.get());
     }
     Optional<LogMember> heir =
         raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
@@ -136,7 +144,7 @@ public final class Transfers {
           new LogUnavailableException(
               member + " is out of service: there, ssyncdctl maintenance off puts it back"));
     }
-    return raft.transfer(member);
+    return services.transfer(raft, member);
   }
 
   private static CompletableFuture<Void> refused(String why) {

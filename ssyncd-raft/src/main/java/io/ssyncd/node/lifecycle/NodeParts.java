@@ -154,7 +154,12 @@ public final class NodeParts {
         new Traffic(config, host, threads.watch(), () -> loop.execute(this::trafficMoved));
     this.members =
         new Members(
-            raft, config.name(), tuning.noticeAge(), addressFollows(config), config.clockLimit());
+            raft,
+            config.name(),
+            tuning.noticeAge(),
+            addressFollows(config),
+            config.clockLimit(),
+            services::lag);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.recordsClock = new RecordsClock(HostClock.system(), this::recordsMoved);
@@ -164,7 +169,7 @@ public final class NodeParts {
     this.purges = new Purges(config, raft, table, proposer, members, purgedFiles);
     this.digests = new Digests(proposer, table, members, loop, tuning, config.digestEvery());
     this.snapshots = new Snapshots(config, limits, table, proposer);
-    this.transfers = new Transfers(config, tuning, loop, raft, members);
+    this.transfers = new Transfers(config, tuning, loop, raft, members, services);
     this.vipFollower = new VipLeadershipFollower(config, tuning, transfers);
     this.leaderTerms =
         new LeaderTermParts(

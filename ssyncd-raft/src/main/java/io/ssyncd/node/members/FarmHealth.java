@@ -31,6 +31,9 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
    */
   private static final String SERVICE = "its service/";
 
+  /** Begins what a state machine beside the table lacks. */
+  private static final String LACKS = "/";
+
   /** Nothing is wrong. */
   public static final FarmHealth GOOD = new FarmHealth(Collections.emptySortedMap());
 
@@ -61,6 +64,11 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   /** The same of a host that is out of service. */
   public FarmHealth outOfService() {
     return without(SERVICE);
+  }
+
+  /** The same of a host that could not serve something else than a farm. */
+  public FarmHealth lacking(String what) {
+    return without(LACKS + what);
   }
 
   private FarmHealth without(String what) {
@@ -107,6 +115,9 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   private static String text(String farm, Problem why) {
     if (farm.equals(ADDRESS)) {
       return "keepalived would rather not have the address here";
+    }
+    if (farm.startsWith(LACKS)) {
+      return farm.substring(LACKS.length()) + " could not go live";
     }
     if (farm.equals(SERVICE)) {
       return "this host is out of service";

@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +47,7 @@ public final class Members {
   private final Duration noticeAge;
   private final boolean addressFollows;
   private final Duration clockLimit;
+  private final ToLongFunction<String> lag;
   private final Deque<Sample> samples = new ArrayDeque<>();
   private @Nullable String lastLeader;
   private long ledNanos;
@@ -60,13 +62,16 @@ public final class Members {
    * @param addressFollows whether the address that traffic comes to goes where leadership goes, as
    *     far as this node knows; else leadership has to stay where the address is
    * @param clockLimit beyond it a member's clock is warned of
+   * @param lag how far a member is behind in what is kept beside the table
    */
   public Members(
       ReplicatedLog raft,
       String self,
       Duration noticeAge,
       boolean addressFollows,
-      Duration clockLimit) {
+      Duration clockLimit,
+      ToLongFunction<String> lag) {
+    this.lag = lag;
     this.raft = raft;
     this.self = self;
     this.noticeAge = noticeAge;
@@ -286,6 +291,7 @@ public final class Members {
     return Comparator.comparing((Known known) -> !health(known).isOutOfService())
         .thenComparing(known -> !isDoubted(known))
         .thenComparing(addressFollows ? hears.thenComparing(traffic) : traffic.thenComparing(hears))
+        .thenComparingLong(known -> -lag.applyAsLong(known.member().name()))
         .thenComparing(known -> known.notice() == null ? 0 : known.notice().appliedIndex())
         .thenComparing(known -> known.member().name(), Comparator.reverseOrder());
   }

@@ -17,10 +17,13 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -82,9 +85,32 @@ public final class ClusterServices {
 
   /** Done when all of them are, see {@link ClusterService#promoted}. */
   public CompletableFuture<Void> promoted(LeaderTerm leaderTerm) {
+    return each(service -> promoted(service, leaderTerm));
+  }
+
+  /** See {@link ClusterService#lacks}. */
+  public List<String> lacks() {
+    return services.values().stream().flatMap(service -> service.lacks().stream()).toList();
+  }
+
+  /** See {@link ClusterService#lag}. */
+  public long lag(String member) {
+    return services.values().stream().mapToLong(service -> service.lag(member)).sum();
+  }
+
+  /** Hands leadership on, between what the services do before and after. */
+  public CompletableFuture<Void> transfer(ReplicatedLog raft, String heir) {
+    return services.isEmpty()
+        ? raft.transfer(heir)
+        : each(service -> service.beforeTransfer(heir))
+            .thenCompose(ready -> raft.transfer(heir))
+            .thenCompose(led -> each(service -> service.afterTransfer(heir)));
+  }
+
+  private CompletableFuture<Void> each(Function<ClusterService, CompletionStage<Void>> step) {
     return CompletableFuture.allOf(
         services.values().stream()
-            .map(service -> promoted(service, leaderTerm))
+            .map(service -> step.apply(service).toCompletableFuture())
             .toArray(CompletableFuture[]::new));
   }
 
@@ -165,6 +191,14 @@ public final class ClusterServices {
     @Override
     public List<Member> members() {
       return members.linked();
+    }
+
+    @Override
+    public Optional<String> host(String member) {
+      return raft.members().stream()
+          .filter(each -> each.name().equals(member))
+          .map(each -> each.address().replaceFirst(":\\d+$", ""))
+          .findAny();
     }
 
     @Override

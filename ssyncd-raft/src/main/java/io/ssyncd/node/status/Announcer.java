@@ -244,6 +244,9 @@ public final class Announcer {
   /** What this host hears, and whether it can have the address, and is to. */
   public FarmHealth health() {
     FarmHealth heard = outOfService.is() ? feeds.health().outOfService() : feeds.health();
+    for (String what : services.lacks()) {
+      heard = heard.lacking(what);
+    }
     return traffic.isRefused(told.value()) ? heard.withoutAddress() : heard;
   }
 

@@ -106,7 +106,8 @@ class MembersTest {
   @Test
   void noMemberIsBetterThanItselfWhateverItToldLast() {
     Members members =
-        new Members(cluster.logs.get("a"), "a", Duration.ZERO, true, NodeConfig.CLOCK_LIMIT);
+        new Members(
+            cluster.logs.get("a"), "a", Duration.ZERO, true, NodeConfig.CLOCK_LIMIT, any -> 0);
     await().atMost(PATIENCE).until(() -> members.neverHeard().isEmpty());
     var now = new FarmHealth(new TreeMap<>(Map.of("f1", FarmHealth.Problem.AWAY)));
     assertThat(members.isBetter("b", now)).isTrue();
