@@ -40,6 +40,7 @@ final class DependencyRules {
   private static final String SOURCES = "io.ssyncd.source..";
   private static final String SINKS = "io.ssyncd.sink..";
   private static final String FILES = "io.ssyncd.files..";
+  private static final String DATA = "io.ssyncd.data..";
   private static final String PROGRAM = "io.ssyncd.source.program..";
   private static final String STAND_IN = "io.ssyncd.pound.standin..";
   private static final String[] PROGRAMS = {
@@ -167,10 +168,28 @@ final class DependencyRules {
           .resideInAnyPackage("io.ssyncd.files.cluster..", NODE);
 
   @ArchTest
+  static final ArchRule datasetsInTheClusterKnowNoDisk =
+      ours(
+          "io.ssyncd.data.cluster",
+          "io.ssyncd.data",
+          "io.ssyncd.data.stream",
+          SESSION,
+          TABLE,
+          LOG,
+          NODE);
+
+  @ArchTest
+  static final ArchRule datasetsOnDiskKnowNoCluster = ours("io.ssyncd.data.disk", "io.ssyncd.data");
+
+  @ArchTest
+  static final ArchRule streamsKnowOnlyCertificates =
+      ours("io.ssyncd.data.stream", "io.ssyncd.data", "io.ssyncd.log.tls");
+
+  @ArchTest
   static final ArchRule nobodyBesideNamesTheAdapter =
       noClasses()
           .that()
-          .resideInAnyPackage(SOURCES, SINKS, FILES)
+          .resideInAnyPackage(SOURCES, SINKS, FILES, DATA)
           .should()
           .dependOnClassesThat()
           .resideInAPackage(LOG_ATOMIX);

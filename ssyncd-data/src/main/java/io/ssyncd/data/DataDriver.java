@@ -1,0 +1,99 @@
+package io.ssyncd.data;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One set on this host's disk. Used by one thread.
+ *
+ * <pre>
+ * copy --prepare--> --goLive--> live --takeDown--> (a last snapshot) --shelve--> copy
+ * </pre>
+ *
+ * <p>The process may die between any two commands: after {@link #recover} the generation that was
+ * whole still is, or a later one. What is in the way is never destroyed but set aside, under a name
+ * with the {@code epoch} that the call was given.
+ */
+public interface DataDriver {
+  /** Fails, with the reason, if this host cannot keep the set. Only looks. */
+  void check() throws IOException;
+
+  /** Makes the place for copies, and finishes or undoes what was interrupted. */
+  void recover(long epoch) throws IOException;
+
+  /**
+   * The guid or uuid of what is at the live place, or on its way there or back; null if nothing.
+   */
+  @Nullable String liveId() throws IOException;
+
+  /** Ours, of the copy or the live set, oldest first. */
+  List<Snapshot> snapshots() throws IOException;
+
+  /** What is at the live place is the set from now on, whatever copy there is; returns its id. */
+  String adopt(long epoch) throws IOException;
+
+  /** A cheap look at the live set, which may be some seconds late. */
+  boolean mayHaveChanged(GenerationName since) throws IOException;
+
+  /**
+   * Takes a snapshot of the live set, be it taken down.
+   *
+   * @return about how many bytes it differs by from {@code base}; 0 only if it is the same
+   */
+  long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
+
+  /**
+   * Takes the live set out of programs' reach; {@link DataException.Reason#BUSY} if it is in use.
+   */
+  void takeDown(long epoch) throws IOException;
+
+  /** What was taken down becomes the copy. Its newest snapshot must hold all of it. */
+  void shelve(long epoch) throws IOException;
+
+  /**
+   * Sets aside all of the copy that came after a generation.
+   *
+   * @param to null for the whole copy
+   */
+  void rewind(@Nullable GenerationName to, long epoch) throws IOException;
+
+  /** Readies the copy's newest snapshot to go live; returns what {@link #liveId} will be. */
+  String prepare(GenerationName newest, long epoch) throws IOException;
+
+  /** Brings what was prepared or taken down to the live place, and sees that it is there. */
+  void goLive(long epoch) throws IOException;
+
+  /** A generation that is whole here, for another member. */
+  Offer offer(GenerationName name) throws IOException;
+
+  /** Brings the copy to the generation that another member offers. */
+  void pull(GenerationName name, Offer from, long epoch) throws IOException;
+
+  /**
+   * Destroys snapshots, but those that something set aside needs.
+   *
+   * @param bases of other members: where the file system can, differences to them remain possible
+   */
+  void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException;
+
+  /** What else there is to know of the disk. */
+  Facts facts() throws IOException;
+
+  /** Destroys one of {@link Facts#aside}; returns the datasets or paths that went, or would. */
+  List<String> drop(String aside, boolean dryRun) throws IOException;
+
+  /**
+   * Of the disk.
+   *
+   * @param aside names in {@link Dataset#copies}
+   * @param nested subvolumes within the live set, of which snapshots hold nothing
+   * @param bookmarks whether differences can start at a snapshot that was destroyed
+   */
+  record Facts(
+      long freeBytes, long totalBytes, List<String> aside, List<String> nested, boolean bookmarks) {
+    /** Before the first look. */
+    public static final Facts UNKNOWN = new Facts(-1, 0, List.of(), List.of(), false);
+  }
+}

@@ -1,0 +1,126 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.stream.MemberTls;
+import io.ssyncd.data.stream.StreamClient;
+import io.ssyncd.data.stream.StreamServer;
+import io.ssyncd.data.stream.Throttle;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The log and the other members, as the sets of this one use them. Thread-safe. */
+final class Cluster {
+  private static final Logger log = LoggerFactory.getLogger(Cluster.class);
+
+  final DataConfig config;
+  final String self;
+  final ClusterLink link;
+  final Throttle throttle;
+  private final LogConfig member;
+  private final CatalogueTable table;
+  private final Optional<MemberTls> tls;
+
+  Cluster(DataConfig config, LogConfig member, ClusterLink link, CatalogueTable table) {
+    this.config = config;
+    this.self = member.member();
+    this.link = link;
+    this.throttle = new Throttle(config.streams(), config.bytesPerSecond());
+    this.member = member;
+    this.table = table;
+    this.tls =
+        member.tls().map(files -> new MemberTls(files, new MemberName(member.cluster(), self)));
+  }
+
+  long epoch() {
+    return link.table().epoch();
+  }
+
+  /** As far as this member has applied the log; null before the set is started. */
+  @Nullable Catalogue catalogue(String set) {
+    return table.of(set);
+  }
+
+  Catalogue started(String set) throws DataException {
+    Catalogue catalogue = table.of(set);
+    if (catalogue == null) {
+      throw DataException.refused(
+          set + " is not started: ssyncdctl data start " + set + ", on the member that holds it");
+    }
+    return catalogue;
+  }
+
+  /** Nothing on a disk is changed by a catalogue that may be old. */
+  void catchUp() throws IOException {
+    Waits.result(link.barrier());
+  }
+
+  void commit(String set, @Nullable Catalogue before, Catalogue next) throws IOException {
+    Outcome outcome =
+        Waits.result(link.propose(Bytes.of(CatalogueTable.entry(set, before, next)))).outcome();
+    if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
+      throw new IOException("the log did not take the catalogue: " + outcome);
+    }
+  }
+
+  /** The members that are no witnesses, this one too. */
+  List<ClusterLink.Member> balancers() {
+    return link.members().stream().filter(each -> !each.witness()).toList();
+  }
+
+  boolean isReachable(String name) {
+    return balancers().stream().anyMatch(each -> each.name().equals(name) && each.reachable());
+  }
+
+  Optional<Notice> notice(String of) {
+    return Optional.ofNullable(link.notices().get(of)).flatMap(Notice::decode);
+  }
+
+  StreamClient connect(String to) throws IOException {
+    String host = link.host(to).orElseThrow(() -> new IOException(to + " is no member"));
+    int port = notice(to).map(Notice::port).orElse(config.port());
+    return new StreamClient(
+        to,
+        new InetSocketAddress(member.self().host(), 0),
+        new InetSocketAddress(host, port),
+        tls());
+  }
+
+  StreamServer listen(StreamServer.Answers answers) throws IOException {
+    return new StreamServer(
+        new InetSocketAddress(member.self().host(), config.port()), tls(), this::admits, answers);
+  }
+
+  private MemberTls tls() throws DataException {
+    return tls.orElseThrow(() -> DataException.refused("datasets need cluster.tls"));
+  }
+
+  private boolean admits(InetAddress address) {
+    return member.allow().stream().anyMatch(range -> range.contains(address))
+        || balancers().stream()
+            .flatMap(each -> link.host(each.name()).stream())
+            .anyMatch(host -> isAt(host, address));
+  }
+
+  private static boolean isAt(String host, InetAddress address) {
+    try {
+      return Arrays.asList(InetAddress.getAllByName(host)).contains(address);
+    } catch (UnknownHostException e) {
+      log.debug("{} has no address now", host, e);
+      return false;
+    }
+  }
+}

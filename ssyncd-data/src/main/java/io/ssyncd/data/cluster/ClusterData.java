@@ -1,0 +1,188 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.Datasets;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.Writers;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WriteOrder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The datasets of a node, as what its log drives beside the table. A witness has the catalogues
+ * alone.
+ */
+public final class ClusterData implements ClusterService, Datasets {
+  /** Names it in the log, see {@link ClusterService#code}. */
+  public static final int CODE = 129;
+
+  private final DataConfig config;
+  private final LogConfig member;
+  private final Function<Dataset, DataDriver> drivers;
+  private final Writers writers;
+  private final CatalogueTable table = new CatalogueTable();
+  private volatile @Nullable HostSets sets;
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  /** Of a node that is not started yet. */
+  public ClusterData(
+      DataConfig config, LogConfig member, Function<Dataset, DataDriver> drivers, Writers writers) {
+    this.config = config;
+    this.member = member;
+    this.drivers = drivers;
+    this.writers = writers;
+  }
+
+  private HostSets sets() {
+    return Objects.requireNonNull(sets, "the node was not started");
+  }
+
+  @Override
+  public int code() {
+    return CODE;
+  }
+
+  @Override
+  public void start(ClusterLink link) {
+    sets =
+        new HostSets(
+            new Cluster(config, member, link, table),
+            member.self().witness() ? List.of() : config.sets(),
+            drivers,
+            writers);
+    sets().begin();
+  }
+
+  @Override
+  public Generation start(String set, boolean force) throws IOException {
+    return Waits.result(sets().loop(set).start(force));
+  }
+
+  @Override
+  public Generation snapshot(String set) throws IOException {
+    return sets().snapshot(set);
+  }
+
+  @Override
+  public Generation pull(String set) throws IOException {
+    return Waits.result(sets().loop(set).pull());
+  }
+
+  @Override
+  public List<String> drop(String name, boolean dryRun) throws IOException {
+    return Waits.result(sets().loop(name.split("\\.", -1)[0]).drop(name, dryRun));
+  }
+
+  @Override
+  public List<DatasetStatus> status() {
+    return sets().view.names().stream().map(sets().view::status).toList();
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return sets().warnings();
+  }
+
+  @Override
+  public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
+    return CompletableFuture.allOf(
+        sets().loops.values().stream()
+            .map(loop -> loop.promoted(epoch, fence))
+            .toArray(CompletableFuture[]::new));
+  }
+
+  @Override
+  public List<String> lacks() {
+    return sets().view.names().stream()
+        .filter(set -> !member.self().witness() && table.of(set) != null)
+        .filter(
+            set -> !Optional.ofNullable(sets().loops.get(set)).map(SetLoop::isAble).orElse(false))
+        .map(set -> "dataset " + set)
+        .toList();
+  }
+
+  @Override
+  public long lag(String of) {
+    return sets().view.names().stream()
+        .flatMap(set -> sets().catalogue(set).stream())
+        .mapToLong(
+            now -> now.generations().stream().filter(each -> each.isAfter(now.heldBy(of))).count())
+        .sum();
+  }
+
+  @Override
+  public CompletionStage<Void> beforeTransfer(String heir) {
+    return inBackground(() -> sets().prepareHeir(heir));
+  }
+
+  @Override
+  public CompletionStage<Void> afterTransfer(String heir) {
+    return inBackground(() -> sets().awaitLive(heir));
+  }
+
+  private static CompletionStage<Void> inBackground(Step step) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    HostSets.thread(
+            () -> {
+              try {
+                step.run();
+                done.complete(null);
+              } catch (IOException | RuntimeException e) {
+                done.completeExceptionally(
+                    new LogUnavailableException(String.valueOf(e.getMessage()), e));
+              }
+            })
+        .start();
+    return done;
+  }
+
+  @Override
+  public CompletableFuture<byte[]> answer(String from, byte[] question) {
+    return CompletableFuture.failedFuture(new IOException("datasets are asked for at data.port"));
+  }
+
+  @Override
+  public Outcome apply(long index, byte[] entry) {
+    return table.apply(entry, sets().cluster.epoch());
+  }
+
+  @Override
+  public long stateDigest() {
+    return table.digest();
+  }
+
+  @Override
+  public void writeSnapshot(OutputStream to) throws IOException {
+    to.write(table.snapshot());
+  }
+
+  @Override
+  public void readSnapshot(InputStream from) throws IOException {
+    table.restore(from.readAllBytes());
+  }
+
+  @Override
+  public void close() {
+    Optional.ofNullable(sets).ifPresent(HostSets::close);
+  }
+}

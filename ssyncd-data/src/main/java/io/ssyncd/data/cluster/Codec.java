@@ -1,0 +1,166 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Offer;
+import io.ssyncd.data.Snapshot;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInput;
+import java.io.DataInputStream;
+import java.io.DataOutput;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The bytes of catalogues and offers. Texts are those of {@link DataOutput#writeUTF}.
+ *
+ * <pre>
+ * catalogue:  epoch i64 | live | liveId | origin | n u8, generation[n] | n u8, copy[n]
+ * copy:       member | holds? | diverged u8 | needs? | seenMs i64
+ * generation: epoch i64 | number i64 | id | digest i64 | takenMs i64 | currentMs i64 | written i64
+ * x?:         0 u8, or 1 u8 | x
+ * parts:      n u16, (path | id | n u16, base[n] | n u8, (property | value)[n])[n]
+ * </pre>
+ */
+final class Codec {
+  /** The first byte of entries, snapshots, questions and notices. */
+  static final int FORMAT = 1;
+
+  private Codec() {}
+
+  /** Writes a message. */
+  interface Fields {
+    void write(DataOutput out) throws IOException;
+  }
+
+  static byte[] message(Fields fields) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    bytes.write(FORMAT);
+    try {
+      fields.write(new DataOutputStream(bytes));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // memory does not fail
+    }
+    return bytes.toByteArray();
+  }
+
+  static DataInput fields(byte[] message) throws IOException {
+    DataInput in = new DataInputStream(new ByteArrayInputStream(message));
+    int format = in.readUnsignedByte();
+    if (format != FORMAT) {
+      throw new IOException("datasets in format " + format + "; this release reads " + FORMAT);
+    }
+    return in;
+  }
+
+  static void write(DataOutput out, Catalogue catalogue) throws IOException {
+    out.writeLong(catalogue.epoch());
+    out.writeUTF(catalogue.live());
+    out.writeUTF(catalogue.liveId());
+    out.writeUTF(catalogue.origin());
+    out.writeByte(catalogue.generations().size());
+    for (Generation generation : catalogue.generations()) {
+      write(out, generation);
+    }
+    out.writeByte(catalogue.copies().size());
+    for (Map.Entry<String, Catalogue.Copy> copy : catalogue.copies().entrySet()) {
+      out.writeUTF(copy.getKey());
+      writeOptional(out, copy.getValue().holds());
+      out.writeBoolean(copy.getValue().diverged());
+      writeOptional(out, copy.getValue().needs());
+      out.writeLong(copy.getValue().seenMs());
+    }
+  }
+
+  static void write(DataOutput out, Generation generation) throws IOException {
+    out.writeLong(generation.name().epoch());
+    out.writeLong(generation.name().number());
+    out.writeUTF(generation.snapshot().id());
+    out.writeLong(generation.snapshot().digest());
+    out.writeLong(generation.takenMs());
+    out.writeLong(generation.currentMs());
+    out.writeLong(generation.written());
+  }
+
+  static void write(DataOutput out, List<Offer.Part> parts) throws IOException {
+    out.writeShort(parts.size());
+    for (Offer.Part part : parts) {
+      out.writeUTF(part.path());
+      out.writeUTF(part.id());
+      out.writeShort(part.bases().size());
+      for (String base : part.bases()) {
+        out.writeUTF(base);
+      }
+      out.writeByte(part.properties().size());
+      for (Map.Entry<String, String> property : part.properties().entrySet()) {
+        out.writeUTF(property.getKey());
+        out.writeUTF(property.getValue());
+      }
+    }
+  }
+
+  static void writeOptional(DataOutput out, @Nullable Generation generation) throws IOException {
+    out.writeBoolean(generation != null);
+    if (generation != null) {
+      write(out, generation);
+    }
+  }
+
+  static Catalogue catalogue(DataInput in) throws IOException {
+    long epoch = in.readLong();
+    String live = in.readUTF();
+    String liveId = in.readUTF();
+    String origin = in.readUTF();
+    List<Generation> generations = new ArrayList<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      generations.add(generation(in));
+    }
+    if (generations.isEmpty()) {
+      throw new IOException("a catalogue without a generation");
+    }
+    SortedMap<String, Catalogue.Copy> copies = new TreeMap<>();
+    for (int left = in.readUnsignedByte(); left > 0; left--) {
+      copies.put(
+          in.readUTF(),
+          new Catalogue.Copy(optional(in), in.readBoolean(), optional(in), in.readLong()));
+    }
+    return new Catalogue(epoch, live, liveId, origin, generations, copies);
+  }
+
+  static Generation generation(DataInput in) throws IOException {
+    GenerationName name = new GenerationName(in.readLong(), in.readLong());
+    return new Generation(
+        new Snapshot(name, in.readUTF(), in.readLong()),
+        in.readLong(),
+        in.readLong(),
+        in.readLong());
+  }
+
+  static @Nullable Generation optional(DataInput in) throws IOException {
+    return in.readBoolean() ? generation(in) : null;
+  }
+
+  static List<Offer.Part> parts(DataInput in) throws IOException {
+    List<Offer.Part> parts = new ArrayList<>();
+    for (int left = in.readUnsignedShort(); left > 0; left--) {
+      Offer.Part part =
+          new Offer.Part(in.readUTF(), in.readUTF(), new ArrayList<>(), new TreeMap<>());
+      for (int bases = in.readUnsignedShort(); bases > 0; bases--) {
+        part.bases().add(in.readUTF());
+      }
+      for (int properties = in.readUnsignedByte(); properties > 0; properties--) {
+        part.properties().put(in.readUTF(), in.readUTF());
+      }
+      parts.add(part);
+    }
+    return parts;
+  }
+}

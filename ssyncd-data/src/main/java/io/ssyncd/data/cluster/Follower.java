@@ -1,0 +1,79 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Generation;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the copy of a set current. On the set's thread, but for {@link #cancel}. */
+final class Follower {
+  final LongAdder pulled = new LongAdder();
+  private final Cluster cluster;
+  private final LocalSet local;
+  private volatile @Nullable Asking asking;
+
+  /** Is finished before a newer one is begun, or a link that keeps breaking would finish none. */
+  private @Nullable Generation begun;
+
+  private record Asking(RemoteSet remote, long epoch) {}
+
+  Follower(Cluster cluster, LocalSet local) {
+    this.cluster = cluster;
+    this.local = local;
+  }
+
+  /** Another member's set, for as long as an epoch lasts. */
+  RemoteSet connect(String member, long epoch) throws IOException {
+    RemoteSet remote = new RemoteSet(cluster, member, local.name, pulled);
+    asking = new Asking(remote, epoch);
+    return remote;
+  }
+
+  /** Ends what was begun before an epoch: its source may be dead, and silent for a minute. */
+  void cancel(long epoch) {
+    Asking now = asking;
+    if (now != null && now.epoch() < epoch) {
+      now.remote().close();
+    }
+  }
+
+  /** Pulls one generation, if there is a later one, and has the log know what is here. */
+  Generation follow(Catalogue catalogue) throws IOException {
+    local.retire(catalogue);
+    local.rejoin(catalogue);
+    Generation holds = local.whole(catalogue);
+    if (catalogue.newest().isAfter(holds)
+        || catalogue.newest().isAfter(catalogue.heldBy(cluster.self))) {
+      try (RemoteSet leader = connect(catalogue.live(), catalogue.epoch())) {
+        Optional<Offered> offered = leader.offer(holds, begun);
+        begun = null;
+        if (offered.isPresent()) {
+          local.requireSpace(catalogue);
+          holds = pull(offered.get(), catalogue);
+          var unused = leader.offer(holds, null);
+        }
+      }
+      cluster.catchUp();
+    }
+    if (holds == null) {
+      throw new IOException(catalogue.live() + " has no whole generation to offer");
+    }
+    Catalogue now = cluster.started(local.name);
+    if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line
+      local.prune(now, holds, cluster.config.keepCopies());
+    }
+    return holds;
+  }
+
+  private Generation pull(Offered offered, Catalogue catalogue) throws IOException {
+    try {
+      return local.pull(offered, catalogue);
+    } catch (IOException e) {
+      // What a file system refuses, as too large, may be gone from the next generation.
+      begun = e instanceof DataException ? null : offered.generation();
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,233 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.Writers;
+import io.ssyncd.data.stream.StreamServer;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The sets of a node that runs: their threads, their port, and what is told of them. Thread-safe.
+ */
+final class HostSets {
+  private static final Logger log = LoggerFactory.getLogger(HostSets.class);
+  private static final long TICK_MS = 100;
+
+  /** How long each half of a planned hand-over is waited for. */
+  private static final Duration HAND_OVER = Duration.ofSeconds(60);
+
+  /** How long a daemon that ends waits for the next leader's first word. */
+  private static final Duration ELECTION = Duration.ofSeconds(15);
+
+  final Cluster cluster;
+  final StatusView view;
+  final SortedMap<String, SetLoop> loops = new TreeMap<>();
+  private final ScheduledExecutorService ticks =
+      Executors.newSingleThreadScheduledExecutor(HostSets::thread);
+  private final Map<String, List<Object>> seen = new HashMap<>();
+  private volatile @Nullable StreamServer server;
+  private volatile @Nullable Warning deaf;
+  private volatile long heirSeenNanos = System.nanoTime() - ELECTION.toNanos();
+
+  HostSets(
+      Cluster cluster, List<Dataset> held, Function<Dataset, DataDriver> drivers, Writers writers) {
+    this.cluster = cluster;
+    this.view = new StatusView(cluster, loops);
+    held.forEach(
+        set ->
+            loops.put(
+                set.name(),
+                new SetLoop(
+                    cluster,
+                    new LocalSet(set.name(), drivers.apply(set), cluster.config),
+                    writers)));
+  }
+
+  void begin() {
+    if (!loops.isEmpty()) {
+      loops.values().forEach(SetLoop::begin);
+      var unused = ticks.scheduleWithFixedDelay(this::tick, 0, TICK_MS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void tick() {
+    try {
+      long epoch = cluster.epoch();
+      SortedMap<String, Notice.State> states = new TreeMap<>();
+      loops.forEach(
+          (name, loop) -> {
+            loop.follower.cancel(epoch);
+            states.put(name, loop.state());
+            wakeForNews(name, loop, epoch);
+          });
+      cluster.link.publish(new Notice(cluster.config.port(), states).encode());
+      listen();
+      if (cluster.balancers().stream().anyMatch(each -> !each.self() && each.reachable())) {
+        heirSeenNanos = System.nanoTime();
+      }
+    } catch (RuntimeException e) {
+      log.error("datasets: unexpected error", e);
+    }
+  }
+
+  /** Not for the reports of other members, nor for what this one commits itself. */
+  private void wakeForNews(String name, SetLoop loop, long epoch) {
+    Catalogue now = cluster.catalogue(name);
+    if (now != null) {
+      List<Object> news =
+          now.live().equals(cluster.self)
+              ? List.of(epoch)
+              : List.of(
+                  epoch, now.epoch(), now.generations().stream().map(Generation::name).toList());
+      if (!news.equals(seen.put(name, news))) {
+        loop.wake();
+      }
+    }
+  }
+
+  private synchronized void listen() {
+    StreamServer now = server;
+    try {
+      if (now != null && !now.isClosed()) {
+        now.sweep();
+      } else if (!ticks.isShutdown()) {
+        server = cluster.listen(new Answers(cluster, loops));
+        deaf = null;
+      }
+    } catch (IOException e) {
+      deaf =
+          new Warning(
+              "data-port",
+              "nobody can pull from here: data.port "
+                  + cluster.config.port()
+                  + ": "
+                  + e.getMessage());
+    }
+  }
+
+  List<Warning> warnings() {
+    return Stream.concat(
+            Stream.ofNullable(deaf),
+            view.names().stream().flatMap(set -> view.warnings(set).stream()))
+        .toList();
+  }
+
+  SetLoop loop(String set) throws DataException {
+    SetLoop loop = loops.get(set);
+    if (loop == null) {
+      throw DataException.refused(
+          cluster.self
+              + " keeps no such set; it has "
+              + (loops.isEmpty() ? "none" : String.join(", ", loops.keySet())));
+    }
+    return loop;
+  }
+
+  Generation snapshot(String set) throws IOException {
+    SetLoop loop = loop(set);
+    cluster.catchUp();
+    String live = cluster.started(set).live();
+    if (live.equals(cluster.self)) {
+      return Waits.result(loop.snapshot());
+    }
+    try (RemoteSet remote = new RemoteSet(cluster, live, set, new LongAdder())) {
+      return remote.snapshot();
+    }
+  }
+
+  /** Has the heir catch up while the sets are still live, so that little is left for afterwards. */
+  void prepareHeir(String heir) throws IOException {
+    long began = System.nanoTime();
+    for (String set : loops.keySet().stream().filter(view::isServing).toList()) {
+      try {
+        snapshot(set);
+        cluster.catchUp();
+      } catch (IOException e) { // a leader whose disk is full is one to leave
+        log.warn("{}: no generation before the hand-over: {}", set, e.getMessage());
+      }
+      Generation last = cluster.started(set).newest();
+      if (!Waits.until(
+          () -> catalogue(set).filter(now -> !last.isAfter(now.heldBy(heir))).isPresent(),
+          HAND_OVER.minusNanos(System.nanoTime() - began))) {
+        throw new IOException(
+            heir
+                + " does not have "
+                + last.name()
+                + " of "
+                + set
+                + " yet, so leadership stays: see ssyncdctl data");
+      }
+    }
+  }
+
+  void awaitLive(String heir) throws IOException {
+    Predicate<String> live =
+        set ->
+            catalogue(set).map(now -> now.live().equals(heir) && view.isServing(set)).orElse(true);
+    if (!Waits.until(() -> loops.keySet().stream().allMatch(live), HAND_OVER)) {
+      throw new IOException(
+          "leadership was handed to "
+              + heir
+              + ", but not all datasets are live there: see ssyncdctl data");
+    }
+  }
+
+  Optional<Catalogue> catalogue(String set) {
+    return Optional.ofNullable(cluster.catalogue(set));
+  }
+
+  /** The log is left by now, but the port answers until the next leader has what was live here. */
+  void close() {
+    loops.values().forEach(SetLoop::end);
+    StreamServer port = server;
+    try {
+      if (port != null && System.nanoTime() - heirSeenNanos < ELECTION.toNanos()) {
+        long began = System.nanoTime();
+        BooleanSupplier asked = () -> loops.values().stream().noneMatch(SetLoop::isAwaited);
+        if (!Waits.until(
+                () ->
+                    (asked.getAsBoolean() || System.nanoTime() - began > ELECTION.toNanos())
+                        && port.isIdle(),
+                HAND_OVER)
+            || !asked.getAsBoolean()) {
+          log.warn("no leader has taken the last state of the datasets: it stays on this host");
+        }
+      }
+    } catch (InterruptedIOException e) {
+      log.warn("the next leader is not waited for", e);
+    }
+    synchronized (this) {
+      ticks.shutdownNow();
+      Optional.ofNullable(server).ifPresent(StreamServer::close);
+    }
+    loops.values().forEach(SetLoop::close);
+  }
+
+  static Thread thread(Runnable task) {
+    Thread thread = new Thread(task, "data");
+    thread.setDaemon(true);
+    return thread;
+  }
+}

@@ -1,0 +1,430 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.Writers;
+import io.ssyncd.node.WriteOrder;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The thread of a set on a balancer: it alone changes the disk, by turns as leader or follower, and
+ * for those who ask. It remembers nothing that the log and the disk do not tell after a restart.
+ */
+final class SetLoop {
+  private static final Logger log = LoggerFactory.getLogger(SetLoop.class);
+  private static final Duration RETRY = Duration.ofMillis(500);
+  private static final Duration RETRY_MOST = Duration.ofSeconds(10);
+  private static final Duration IDLE = Duration.ofMinutes(1);
+  private static final Duration HOOKS_MOST = Duration.ofSeconds(30);
+  private static final int MOST_WAITING = 256;
+
+  final Follower follower;
+  final LongAdder failures = new LongAdder();
+  private final String name;
+  private final Cluster cluster;
+  private final LocalSet local;
+  private final Writers writers;
+  private final Thread thread;
+  private final BlockingQueue<FutureTask<?>> waiting = new ArrayBlockingQueue<>(MOST_WAITING);
+  private final AtomicBoolean due = new AtomicBoolean(true);
+  private volatile @Nullable Term term;
+  private volatile @Nullable Exception failure;
+  private volatile DataDriver.Facts facts = DataDriver.Facts.UNKNOWN;
+  private volatile boolean able = true;
+  private volatile boolean ending;
+
+  /** The epoch in which it went live here; 0 while it is not live. */
+  private volatile long liveIn;
+
+  /** The newest epoch whose leader was given the set. */
+  private volatile long releasedTo;
+
+  private Duration retry = RETRY;
+
+  private record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
+
+  SetLoop(Cluster cluster, LocalSet local, Writers writers) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.writers = writers;
+    this.follower = new Follower(cluster, local);
+    this.thread = new Thread(this::run, "data-" + name);
+    thread.setDaemon(true);
+  }
+
+  // ---- any thread ----
+
+  void begin() {
+    thread.start();
+  }
+
+  /** Has a turn made soon. */
+  void wake() {
+    if (!due.getAndSet(true)) {
+      var unused = submit(() -> name);
+    }
+  }
+
+  /** Done when the set is live here, or is not started. */
+  CompletableFuture<Void> promoted(long epoch, WriteOrder.Fence fence) {
+    Term now = new Term(epoch, fence, new CompletableFuture<>());
+    term = now;
+    if (cluster.catalogue(name) == null) {
+      now.ready().complete(null);
+    }
+    wake();
+    return now.ready();
+  }
+
+  Notice.State state() {
+    return new Notice.State(liveIn != 0, failure != null);
+  }
+
+  /** Of the last turn; null if it went well. */
+  @Nullable Exception failure() {
+    return failure;
+  }
+
+  DataDriver.Facts facts() {
+    return facts;
+  }
+
+  /** Whether it could go live here without a full copy, as far as the last turn has shown. */
+  boolean isAble() {
+    return able;
+  }
+
+  /** Whether the next leader has yet to ask for what is here. */
+  boolean isAwaited() {
+    Catalogue catalogue = cluster.catalogue(name);
+    return catalogue != null
+        && catalogue.live().equals(cluster.self)
+        && releasedTo <= catalogue.epoch();
+  }
+
+  Future<Generation> start(boolean force) {
+    return submit(
+        () -> {
+          cluster.catchUp();
+          Catalogue before = cluster.catalogue(name);
+          if (before != null && !force) {
+            throw DataException.refused(name + " is started, and live on " + before.live());
+          }
+          Term now = requireLead();
+          local.disk.check();
+          local.disk.recover(now.epoch());
+          String id = local.disk.adopt(now.epoch());
+          Generation first =
+              local.first(now.epoch(), before == null ? 0 : before.newest().name().number());
+          cluster.commit(
+              name,
+              before,
+              new Catalogue(
+                  now.epoch(),
+                  cluster.self,
+                  id,
+                  "started with " + first.name(),
+                  List.of(first),
+                  new TreeMap<>()));
+          liveIn = 0;
+          wake();
+          return lead(now, false);
+        });
+  }
+
+  Future<Generation> snapshot() {
+    return submit(() -> lead(requireLead(), true));
+  }
+
+  Future<Generation> pull() {
+    return submit(
+        () -> {
+          cluster.catchUp();
+          Generation newest = cluster.started(name).newest();
+          if (cluster.started(name).live().equals(cluster.self)) {
+            throw DataException.refused(name + " is live here: there is nothing to pull");
+          }
+          wake();
+          for (int i = 0; i < 2; i++) { // the first may finish an earlier generation
+            local.disk.recover(cluster.epoch());
+            Generation holds = follow();
+            if (holds != null && !newest.isAfter(holds)) {
+              return holds;
+            }
+          }
+          throw new IOException(
+              newest.name()
+                  + " cannot be had now: a leader has yet to go live, or to take a generation");
+        });
+  }
+
+  Future<List<String>> drop(String aside, boolean dryRun) {
+    return submit(
+        () -> {
+          if (!local.disk.facts().aside().contains(aside)) {
+            throw DataException.refused("nothing of that name is set aside on " + cluster.self);
+          }
+          List<String> gone = local.disk.drop(aside, dryRun);
+          facts = local.disk.facts();
+          return gone;
+        });
+  }
+
+  /**
+   * See {@link RemoteSet#offer}. A leader commits it first, so that it is kept while it travels.
+   */
+  Future<Optional<Offered>> offer(
+      String member, @Nullable Generation holds, @Nullable Generation wish) {
+    return submit(
+        () -> {
+          Catalogue catalogue = cluster.started(name);
+          boolean wished =
+              wish != null
+                  && wish.isAfter(holds)
+                  && catalogue.bases().contains(wish.name())
+                  && local.disk.snapshots().contains(wish.snapshot());
+          Generation whole =
+              wished ? wish : catalogue.newest().isAfter(holds) ? local.whole(catalogue) : null;
+          Generation later = whole != null && whole.isAfter(holds) ? whole : null;
+          if (catalogue.live().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
+            cluster.commit(
+                name,
+                catalogue,
+                catalogue.reported(member, holds, later, System.currentTimeMillis()));
+          }
+          return offered(later);
+        });
+  }
+
+  /** See {@link RemoteSet#release}. It brings its catalogue: this member may have left the log. */
+  Future<Optional<Offered>> release(long epoch, Catalogue catalogue) {
+    return submit(
+        () -> {
+          awaitWriters(() -> epoch < cluster.epoch());
+          if (epoch < Math.max(cluster.epoch(), releasedTo)) {
+            throw new IOException("epoch " + epoch + " is over");
+          }
+          releasedTo = epoch;
+          liveIn = 0;
+          local.disk.recover(epoch);
+          return offered(local.release(catalogue));
+        });
+  }
+
+  /** No more turns; questions are still answered. */
+  void end() {
+    ending = true;
+    follower.cancel(Long.MAX_VALUE);
+  }
+
+  void close() {
+    thread.interrupt();
+    waiting.forEach(task -> task.cancel(false));
+  }
+
+  private <T> Future<T> submit(Callable<T> work) {
+    FutureTask<T> task = new FutureTask<>(work);
+    return waiting.offer(task)
+        ? task
+        : CompletableFuture.failedFuture(
+            new IOException(MOST_WAITING + " requests wait for " + name));
+  }
+
+  // ---- the set's thread ----
+
+  private void run() {
+    long nextNanos = System.nanoTime();
+    try {
+      while (true) {
+        if (due.getAndSet(false) || System.nanoTime() - nextNanos >= 0) {
+          Duration pause = ending ? IDLE : turn();
+          nextNanos = System.nanoTime() + pause.toNanos();
+        }
+        FutureTask<?> task = waiting.poll(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+        if (task != null) {
+          task.run();
+        }
+      }
+    } catch (InterruptedException e) {
+      log.debug("{}: ended", name);
+    }
+  }
+
+  /** Returns when the next one is due. */
+  private Duration turn() {
+    long epoch = cluster.epoch();
+    long began = System.nanoTime();
+    try {
+      Duration pause = step();
+      failure = null;
+      retry = RETRY;
+      return pause;
+    } catch (IOException | RuntimeException e) {
+      if (ending || epoch != cluster.epoch()) {
+        log.debug("{}: a step was overtaken", name, e);
+        return RETRY;
+      }
+      Exception before = failure;
+      if (before == null || !Objects.equals(before.getMessage(), e.getMessage())) {
+        log.warn("{}: {}", name, e.getMessage(), e instanceof IOException ? null : e);
+      }
+      failure = e;
+      failures.increment();
+      retry = Collections.min(List.of(retry.multipliedBy(2), RETRY_MOST));
+      // Space comes back slowly, and a disk is not to be filled again all the time.
+      return DataException.reasonOf(e) == Reason.FULL
+          ? RETRY_MOST.plusNanos(System.nanoTime() - began)
+          : retry;
+    }
+  }
+
+  private Duration step() throws IOException {
+    if (cluster.catalogue(name) == null) {
+      local.disk.check();
+      return IDLE;
+    }
+    try {
+      cluster.catchUp();
+    } catch (IOException e) {
+      log.debug("{}: stays as it is without a majority", name, e); // the node warns of that
+      return RETRY;
+    }
+    look();
+    Term now = leading();
+    try {
+      if (now != null) {
+        lead(now, false);
+        return cluster.config.every();
+      }
+      Generation holds = follow();
+      if (holds != null) {
+        able = true;
+      }
+      return cluster.link.leads()
+              || (holds != null && cluster.started(name).newest().isAfter(holds))
+          ? RETRY
+          : IDLE;
+    } catch (IOException e) {
+      if (now == null
+          ? DataException.reasonOf(e) == Reason.BUSY
+          : liveIn == 0 && leading() != null) {
+        able = false;
+      }
+      throw e;
+    } finally {
+      facts = local.disk.facts();
+    }
+  }
+
+  private void look() throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    try {
+      if (failure != null || facts.equals(DataDriver.Facts.UNKNOWN)) {
+        local.disk.check();
+      }
+      local.disk.recover(catalogue.epoch());
+      boolean has =
+          (catalogue.live().equals(cluster.self) && local.hasLive(catalogue))
+              || local.whole(catalogue) != null;
+      able = has && (able || failure == null);
+    } catch (IOException e) {
+      able = false;
+      liveIn = 0;
+      throw e;
+    }
+  }
+
+  /** Goes live if that is still to do, and commits how the set is now. */
+  private Generation lead(Term now, boolean exact) throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    if (catalogue.epoch() == now.epoch() && now.ready().isDone() && !local.hasLive(catalogue)) {
+      liveIn = 0;
+      throw DataException.refused(
+          "the live set is gone, or was replaced; if what is there now is meant: ssyncdctl data"
+              + " start "
+              + name
+              + " --force");
+    }
+    if (liveIn != now.epoch()) {
+      catalogue = new Takeover(cluster, local, follower, catalogue, now.epoch()).run();
+      log.info("{} {}", name, catalogue.origin());
+      liveIn = now.epoch();
+      able = true;
+      writers.live(name);
+      now.ready().complete(null);
+    } else {
+      local.disk.goLive(now.epoch()); // what is written beside an unmounted part is copied nowhere
+    }
+    local.requireSpace(catalogue);
+    Catalogue next =
+        catalogue
+            .with(local.capture(catalogue, exact))
+            .retained(cluster.config, cluster.balancers(), System.currentTimeMillis());
+    cluster.commit(name, catalogue, next);
+    local.prune(next, next.newest(), cluster.config.keep());
+    return next.newest();
+  }
+
+  /** Returns what the copy holds; null while the set is live on no other member that leads. */
+  private @Nullable Generation follow() throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    if (catalogue.live().equals(cluster.self)) {
+      return null; // and stays live, until a leader asks for it
+    }
+    if (liveIn != 0) {
+      liveIn = 0;
+      awaitWriters(cluster.link::leads);
+    }
+    return catalogue.epoch() == cluster.epoch() ? follower.follow(catalogue) : null;
+  }
+
+  private void awaitWriters(BooleanSupplier unless) throws IOException {
+    if (!Waits.until(() -> writers.stopped() || unless.getAsBoolean(), HOOKS_MOST)) {
+      log.warn("{}: hooks have not ended within {} s", name, HOOKS_MOST.toSeconds());
+    }
+  }
+
+  private Optional<Offered> offered(@Nullable Generation generation) throws IOException {
+    return generation == null
+        ? Optional.empty()
+        : Optional.of(new Offered(generation, local.disk.offer(generation.name())));
+  }
+
+  private @Nullable Term leading() {
+    Term now = term;
+    return now != null && now.fence().holds() && now.epoch() > releasedTo ? now : null;
+  }
+
+  private Term requireLead() throws IOException {
+    Waits.until(() -> leading() != null || !cluster.link.leads(), RETRY_MOST);
+    Term now = leading();
+    if (now == null) {
+      throw new IOException(
+          cluster.self
+              + " does not lead, and a set is live on the leader alone: ssyncdctl switch master");
+    }
+    return now;
+  }
+}

@@ -1,0 +1,192 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.DatasetStatus.State;
+import io.ssyncd.data.Generation;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Warning;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/** How the sets stand, from the log, the members' notices and this host's last turns. */
+record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
+  private static final Duration NOTICE = Duration.ofDays(1);
+
+  /** The sets of this member, and of all others in reach. */
+  SortedSet<String> names() {
+    SortedSet<String> names = new TreeSet<>();
+    cluster.config.sets().forEach(set -> names.add(set.name()));
+    cluster.balancers().stream()
+        .filter(ClusterLink.Member::reachable)
+        .flatMap(each -> cluster.notice(each.name()).stream())
+        .forEach(notice -> names.addAll(notice.sets().keySet()));
+    return names;
+  }
+
+  /** Whether the present leader has it live. */
+  boolean isServing(String set) {
+    Catalogue catalogue = cluster.catalogue(set);
+    return catalogue != null
+        && catalogue.epoch() == cluster.epoch()
+        && cluster.isReachable(catalogue.live())
+        && state(catalogue.live(), set).filter(Notice.State::live).isPresent();
+  }
+
+  DatasetStatus status(String set) {
+    Optional<Catalogue> catalogue = Optional.ofNullable(cluster.catalogue(set));
+    Optional<SetLoop> loop = Optional.ofNullable(loops.get(set));
+    return new DatasetStatus(
+        set,
+        catalogue.map(Catalogue::live).orElse(null),
+        isServing(set),
+        catalogue.map(Catalogue::origin).orElse(""),
+        catalogue.map(Catalogue::generations).orElse(List.of()),
+        catalogue.map(this::copies).orElse(List.of()),
+        facts(set).aside(),
+        facts(set).freeBytes(),
+        loop.map(its -> its.follower.pulled.sum()).orElse(0L),
+        loop.map(its -> its.failures.sum()).orElse(0L));
+  }
+
+  private List<DatasetStatus.Copy> copies(Catalogue catalogue) {
+    return cluster.balancers().stream()
+        .filter(member -> !member.name().equals(catalogue.live()))
+        .map(member -> copy(catalogue, member))
+        .toList();
+  }
+
+  private static DatasetStatus.Copy copy(Catalogue catalogue, ClusterLink.Member member) {
+    Catalogue.Copy copy = catalogue.copies().get(member.name());
+    Generation newest = catalogue.newest();
+    if (copy == null || copy.holds() == null) {
+      return new DatasetStatus.Copy(
+          member.name(), member.reachable(), State.NONE, null, null, newest.written());
+    }
+    Generation holds = copy.holds();
+    Generation common = copy.bases().findFirst().orElse(holds);
+    return new DatasetStatus.Copy(
+        member.name(),
+        member.reachable(),
+        copy.diverged() ? State.DIVERGED : newest.isAfter(holds) ? State.BEHIND : State.SAME,
+        holds.name(),
+        since(common.currentMs()),
+        Math.max(0, newest.written() - common.written()));
+  }
+
+  List<Warning> warnings(String set) {
+    List<Warning> all = new ArrayList<>(ofThisHost(set));
+    for (ClusterLink.Member member : cluster.balancers()) {
+      if (member.reachable() && state(member.name(), set).isEmpty()) {
+        all.add(
+            new Warning("data-differ", member.name() + " does not have " + set + " in data.sets"));
+      } else if (member.reachable()
+          && !member.self()
+          && state(member.name(), set).filter(Notice.State::failing).isPresent()) {
+        all.add(
+            new Warning(
+                "data-behind",
+                set + ": a step fails on " + member.name() + ", whose status says why"));
+      }
+    }
+    Catalogue catalogue = cluster.catalogue(set);
+    if (catalogue == null) {
+      all.add(
+          new Warning(
+              "data-not-started",
+              set
+                  + " is not replicated before ssyncdctl data start "
+                  + set
+                  + ", on the member that holds it"));
+      return all;
+    }
+    if (!isServing(set)) {
+      all.add(
+          new Warning(
+              "data-not-live", set + " is live on no leader; it last was on " + catalogue.live()));
+    }
+    copies(catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
+    return all;
+  }
+
+  private List<Warning> ofCopy(String set, Catalogue catalogue, DatasetStatus.Copy copy) {
+    Duration age = copy.age();
+    Catalogue.Copy known = catalogue.copies().get(copy.member());
+    if (age == null || known == null) {
+      return List.of(new Warning("data-behind", set + ": " + copy.member() + " has no whole copy"));
+    }
+    List<Warning> all = new ArrayList<>();
+    if (age.compareTo(cluster.config.every().multipliedBy(3).plusMinutes(1)) > 0) {
+      all.add(
+          new Warning(
+              "data-behind",
+              set + ": the copy on " + copy.member() + " is " + age.toMinutes() + " min old"));
+    }
+    Duration left = cluster.config.away().minus(since(known.seenMs()));
+    if (!copy.reachable() && left.compareTo(NOTICE) < 0 && !facts(set).bookmarks()) {
+      all.add(
+          new Warning(
+              "data-away",
+              set
+                  + ": "
+                  + copy.member()
+                  + " may need a full copy "
+                  + (left.isNegative()
+                      ? "when it is back"
+                      : "unless it is back within " + left.toMinutes() + " min")));
+    }
+    return all;
+  }
+
+  private List<Warning> ofThisHost(String set) {
+    List<Warning> all = new ArrayList<>();
+    Optional.ofNullable(loops.get(set))
+        .map(SetLoop::failure)
+        .ifPresent(failure -> all.add(warning(set, failure)));
+    DataDriver.Facts facts = facts(set);
+    if (!facts.aside().isEmpty()) {
+      all.add(
+          new Warning(
+              "data-aside",
+              set
+                  + ": this host keeps what the live set may not have: "
+                  + String.join(", ", facts.aside())));
+    }
+    if (!facts.nested().isEmpty()) {
+      all.add(
+          new Warning(
+              "data-nested",
+              set + ": subvolumes within it are not copied, such as " + facts.nested().get(0)));
+    }
+    return all;
+  }
+
+  private static Warning warning(String set, Exception failure) {
+    String text = set + ": " + failure.getMessage();
+    return switch (DataException.reasonOf(failure)) {
+      case FULL -> new Warning("data-full", text);
+      case BUSY -> new Warning("data-busy", text);
+      default -> new Warning("data-failed", text);
+    };
+  }
+
+  private DataDriver.Facts facts(String set) {
+    return Optional.ofNullable(loops.get(set)).map(SetLoop::facts).orElse(DataDriver.Facts.UNKNOWN);
+  }
+
+  private Optional<Notice.State> state(String member, String set) {
+    return member.equals(cluster.self)
+        ? Optional.ofNullable(loops.get(set)).map(SetLoop::state)
+        : cluster.notice(member).map(notice -> notice.sets().get(set));
+  }
+
+  private static Duration since(long ms) {
+    return Duration.ofMillis(Math.max(0, System.currentTimeMillis() - ms));
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * Datasets in the cluster. The log has a {@code Catalogue} of each set, which says where it is
+ * live; on each balancer a {@code SetLoop} makes the disk agree with that. Nobody sends: members
+ * pull, so a deposed leader overwrites nobody.
+ */
+@NullMarked
+package io.ssyncd.data.cluster;
+
+import org.jspecify.annotations.NullMarked;

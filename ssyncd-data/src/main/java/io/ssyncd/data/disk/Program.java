@@ -1,0 +1,191 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InterruptedIOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs {@code zfs} or {@code btrfs}: with a list of arguments, never by a shell. Thread-safe. */
+class Program {
+  private static final Logger log = LoggerFactory.getLogger(Program.class);
+  private static final int MOST_OUTPUT = 128 << 20;
+  private static final int MOST_COMPLAINT = 600;
+
+  /** A command that moves no stream and takes longer is killed. */
+  private static final long MOST_MINUTES = 10;
+
+  /** All failures exit with 1: their text only chooses what is tried next. */
+  private static final Map<Reason, Pattern> TEXTS =
+      new TreeMap<>(
+          Map.of(
+              Reason.FULL, Pattern.compile("out of space|No space left|quota exceeded"),
+              Reason.BUSY, Pattern.compile("(is|resource) busy"),
+              Reason.BASE_DIFFERS,
+                  Pattern.compile(
+                      "has been modified|match incremental source|cannot find parent subvolume|find"
+                          + " source subvol")));
+
+  private final List<String> command;
+
+  /** Reads what a program writes, to the end. */
+  interface Reader<T> {
+    T read(InputStream from) throws IOException;
+  }
+
+  /** Writes what a program reads. */
+  interface Writer {
+    void write(OutputStream to) throws IOException;
+  }
+
+  Program(List<String> command) {
+    this.command = command;
+  }
+
+  List<String> run(String... arguments) throws IOException {
+    return run(List.of(arguments));
+  }
+
+  /** The lines that it printed. */
+  List<String> run(List<String> arguments) throws IOException {
+    try (Run run = new Run(arguments)) {
+      var unused =
+          run.process
+              .onExit()
+              .orTimeout(MOST_MINUTES, TimeUnit.MINUTES)
+              .exceptionally(late -> run.process.destroyForcibly());
+      run.process.getOutputStream().close();
+      byte[] output = run.process.getInputStream().readNBytes(MOST_OUTPUT);
+      if (output.length == MOST_OUTPUT) {
+        throw new IOException(run + " prints more than " + MOST_OUTPUT + " bytes");
+      }
+      run.awaitSuccess();
+      return new String(output, StandardCharsets.UTF_8).lines().toList();
+    }
+  }
+
+  <T> T read(List<String> arguments, Reader<T> reader) throws IOException {
+    try (Run run = new Run(arguments)) {
+      T read = reader.read(run.process.getInputStream());
+      run.awaitSuccess();
+      return read;
+    }
+  }
+
+  /** Copies its output, in pieces of a pipe's size; returns its length. */
+  long copy(List<String> arguments, OutputStream to) throws IOException {
+    return read(
+        arguments,
+        from -> {
+          byte[] piece = new byte[64 * 1024];
+          long length = 0;
+          for (int count = from.read(piece); count >= 0; count = from.read(piece)) {
+            to.write(piece, 0, count);
+            length += count;
+          }
+          return length;
+        });
+  }
+
+  /** Its input ends only if the writer succeeds; else it is killed, and sees no end of a stream. */
+  void feed(List<String> arguments, Writer writer) throws IOException {
+    try (Run run = new Run(arguments)) {
+      try {
+        writer.write(run.process.getOutputStream());
+        run.process.getOutputStream().close();
+      } catch (IOException e) {
+        if (run.endsWithin(Duration.ofSeconds(1))) {
+          run.awaitSuccess(); // its own words say more than "Broken pipe"
+        }
+        throw e;
+      }
+      run.awaitSuccess();
+    }
+  }
+
+  Process start(List<String> arguments) throws IOException {
+    ProcessBuilder builder =
+        new ProcessBuilder(Stream.concat(command.stream(), arguments.stream()).toList());
+    builder.directory(new File("/")).environment().put("LC_ALL", "C");
+    return builder.start();
+  }
+
+  private final class Run implements AutoCloseable {
+    private final List<String> arguments;
+    private final Process process;
+    private final CompletableFuture<String> complaint = new CompletableFuture<>();
+
+    Run(List<String> arguments) throws IOException {
+      this.arguments = arguments;
+      log.debug("{}", this);
+      this.process = start(arguments);
+      Thread thread = new Thread(this::listen, "data-stderr");
+      thread.setDaemon(true);
+      thread.start();
+    }
+
+    private void listen() {
+      try (InputStream from = process.getErrorStream()) {
+        String text = new String(from.readNBytes(MOST_COMPLAINT), StandardCharsets.UTF_8);
+        complaint.complete(text.replaceAll("[\\s\\p{Cc}]+", " ").strip());
+        from.transferTo(OutputStream.nullOutputStream());
+      } catch (IOException e) {
+        complaint.complete(e.toString());
+      }
+    }
+
+    boolean endsWithin(Duration time) throws InterruptedIOException {
+      try {
+        return process.waitFor(time.toMillis(), TimeUnit.MILLISECONDS);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException(this + " was interrupted");
+      }
+    }
+
+    void awaitSuccess() throws IOException {
+      if (!endsWithin(Duration.ofMinutes(MOST_MINUTES))) {
+        throw new IOException(this + " does not end");
+      }
+      if (process.exitValue() != 0) {
+        String text = complaint.join();
+        Reason reason =
+            TEXTS.entrySet().stream()
+                .filter(each -> each.getValue().matcher(text).find())
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(Reason.FAILED);
+        throw new DataException(
+            reason, this + ": " + (text.isEmpty() ? "exit code " + process.exitValue() : text));
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      process.destroyForcibly();
+      if (!endsWithin(Duration.ofSeconds(10))) {
+        log.warn("{} was killed, and lives on", this);
+      }
+    }
+
+    @Override
+    public String toString() {
+      return command.get(command.size() - 1)
+          + " "
+          + String.join(" ", arguments.subList(0, Math.min(6, arguments.size())));
+    }
+  }
+}

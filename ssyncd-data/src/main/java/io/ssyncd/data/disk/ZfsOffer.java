@@ -1,0 +1,107 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Offer;
+import io.ssyncd.data.disk.ZfsPart.Mark;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** A generation in this host's pool. Nothing that is asked for becomes a name in a command. */
+final class ZfsOffer implements Offer {
+  /** Among a part's properties: its copy must not lie on the disk in plain text. */
+  static final String ENCRYPTED = "encrypted";
+
+  private static final Pattern TOKEN = Pattern.compile("[0-9][0-9a-f-]+");
+  private static final Pattern TARGET = Pattern.compile("\\s*toguid = 0x([0-9a-f]{1,16})");
+
+  private final ZfsPool pool;
+  private final GenerationName name;
+  private final List<ZfsPart> parts;
+
+  ZfsOffer(ZfsPool pool, GenerationName name, List<ZfsPart> tree) {
+    this.pool = pool;
+    this.name = name;
+    this.parts = tree.stream().filter(part -> part.snapshot(name).isPresent()).toList();
+  }
+
+  @Override
+  public List<Part> parts() {
+    return parts.stream().map(this::describe).toList();
+  }
+
+  private Part describe(ZfsPart part) {
+    Map<String, String> properties = part.carried();
+    if (part.isEncrypted()) {
+      properties.put(ENCRYPTED, "yes");
+    }
+    return new Part(
+        part.path(),
+        part.snapshot(name).orElseThrow().guid(),
+        bases(part).map(Mark::guid).toList(),
+        properties);
+  }
+
+  private Stream<Mark> bases(ZfsPart part) {
+    long before = part.snapshot(name).orElseThrow().transaction();
+    return Stream.concat(part.snapshots().stream(), part.bookmarks().stream())
+        .filter(each -> each.generation().isPresent() && each.transaction() < before);
+  }
+
+  @Override
+  public void send(Request request, OutputStream to) throws IOException {
+    pool.zfs.copy(request.token().isEmpty() ? begin(request) : resume(request.token()), to);
+  }
+
+  private List<String> begin(Request request) throws IOException {
+    ZfsPart part =
+        parts.stream()
+            .filter(each -> each.path().equals(request.path()))
+            .findAny()
+            .orElseThrow(() -> DataException.refused("no such part was offered"));
+    List<String> send = new ArrayList<>(List.of("send"));
+    if (pool.isOpenZfs()) {
+      send.add("-L"); // a copy whose large records were split could not send differences back
+    }
+    if (!request.base().isEmpty()) {
+      Mark base =
+          bases(part)
+              .filter(each -> each.guid().equals(request.base()))
+              .findFirst()
+              .orElseThrow(() -> DataException.refused("no such base was offered"));
+      send.addAll(List.of("-i", base.name()));
+    }
+    send.add(part.at(name));
+    return send;
+  }
+
+  /** A token can name any snapshot of the pool; by its guid, the name in it is a hint. */
+  private List<String> resume(String token) throws IOException {
+    List<String> contents;
+    try {
+      contents = TOKEN.matcher(token).matches() ? pool.zfs.run("send", "-nvt", token) : List.of();
+    } catch (DataException e) {
+      throw DataException.refused(String.valueOf(e.getMessage()));
+    }
+    List<String> targets =
+        contents.stream()
+            .map(TARGET::matcher)
+            .filter(Matcher::matches)
+            .map(found -> Long.toUnsignedString(Long.parseUnsignedLong(found.group(1), 16)))
+            .toList();
+
+    if (parts.stream()
+        .flatMap(part -> part.ours().stream())
+        .filter(each -> each.generation().orElseThrow().number() <= name.number())
+        .noneMatch(each -> targets.equals(List.of(each.guid())))) {
+      throw DataException.refused("the resume token is of no generation of this set");
+    }
+    return List.of("send", "-t", token);
+  }
+}

@@ -1,0 +1,189 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.disk.ZfsPart.Mark;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The places of a set in its pool, and what is there.
+ *
+ * <pre>
+ * COPIES/www                    the copy
+ * COPIES/www.incoming/GUID      parts that are not at their place yet
+ * COPIES/www.to-ssyncd-7-812    the copy, while it is rewound
+ * COPIES/www.lost-7             set aside
+ * COPIES/www.gone-7             a part that the live set has no more
+ * </pre>
+ */
+final class ZfsPool {
+  /** Of a snapshot: {@link Mark#place}, with a dot before it. */
+  static final String PLACE = "ssyncd:place";
+
+  /** Of {@link #incoming}: the generation of which all parts have come. */
+  static final String COMPLETE = "ssyncd:complete";
+
+  private static final Logger log = LoggerFactory.getLogger(ZfsPool.class);
+
+  final Program zfs;
+  final String live;
+  final String copies;
+  final String copy;
+  final String incoming;
+  final Aside aside;
+  private volatile @Nullable Boolean openZfs;
+
+  ZfsPool(Dataset set, Program zfs) {
+    this.zfs = zfs;
+    this.live = set.live();
+    this.copies = set.copies();
+    this.copy = copies + "/" + set.name();
+    this.incoming = copy + ".incoming";
+    this.aside = new Aside(set.name());
+  }
+
+  String name() {
+    return live.substring(0, live.indexOf('/'));
+  }
+
+  /** Whether it has bookmarks, resumes streams and counts what is written; zfs-fuse does not. */
+  boolean isOpenZfs() throws IOException {
+    Boolean known = openZfs;
+    if (known == null) {
+      known = zfs.run("get", "-H", "-o", "property", "all", name()).contains("written");
+      openZfs = known;
+    }
+    return known;
+  }
+
+  String get(String property, String of) throws IOException {
+    return zfs.run("get", "-Hp", "-o", "value", property, of).get(0);
+  }
+
+  /** Null if there is no such dataset. */
+  @Nullable String guid(String dataset) throws IOException {
+    return listed(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
+        .findAny()
+        .orElse(null);
+  }
+
+  boolean exists(String dataset) throws IOException {
+    return guid(dataset) != null;
+  }
+
+  /** What is right below {@link #copies}. */
+  List<String> names() throws IOException {
+    return listed(List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
+        .stream()
+        .filter(name -> !name.equals(copies))
+        .map(name -> name.substring(copies.length() + 1))
+        .toList();
+  }
+
+  void setAside(String dataset, long epoch) throws IOException {
+    zfs.run("rename", dataset, copies + "/" + aside.lost(epoch, names()));
+  }
+
+  /** A dataset and all below it, parents first; empty if there is none. */
+  List<ZfsPart> tree(String top) throws IOException {
+    List<String> get = new ArrayList<>(List.of("get", "-Hpr", "guid,createtxg," + PLACE, top));
+    if (isOpenZfs()) {
+      get.addAll(2, List.of("-t", "all"));
+    }
+    SortedMap<String, Properties> all = properties(listed(get));
+    List<String> datasets =
+        all.keySet().stream().filter(name -> !name.contains("@") && !name.contains("#")).toList();
+    if (datasets.isEmpty()) {
+      return List.of();
+    }
+    List<String> wanted = new ArrayList<>(List.of("guid", "type", "mounted", "canmount"));
+    wanted.addAll(ZfsPart.CARRIED);
+    if (isOpenZfs()) {
+      wanted.addAll(ZfsPart.CARRIED_BY_OPENZFS);
+      wanted.addAll(List.of("receive_resume_token", "encryptionroot"));
+    }
+    List<String> describe = new ArrayList<>(List.of("get", "-Hp", String.join(",", wanted)));
+    describe.addAll(datasets);
+    List<ZfsPart> parts = new ArrayList<>();
+    properties(zfs.run(describe))
+        .forEach(
+            (name, its) ->
+                parts.add(
+                    new ZfsPart(
+                        name,
+                        name.substring(top.length()),
+                        its.required("guid"),
+                        its.values(),
+                        its.own(),
+                        marks(all, name + "@"),
+                        marks(all, name + "#"))));
+    return parts;
+  }
+
+  private record Properties(Map<String, String> values, Set<String> own) {
+    String required(String name) {
+      return Objects.requireNonNull(values.get(name), name);
+    }
+  }
+
+  /** Of lines with name, property, value and source. */
+  private static SortedMap<String, Properties> properties(List<String> lines) {
+    SortedMap<String, Properties> all = new TreeMap<>();
+    for (String line : lines) {
+      String[] fields = line.split("\t", -1);
+      Properties its =
+          all.computeIfAbsent(fields[0], name -> new Properties(new HashMap<>(), new HashSet<>()));
+      if (!fields[2].equals("-")) {
+        its.values().put(fields[1], fields[2]);
+      }
+      if (fields[3].equals("local") || fields[3].equals("received")) {
+        its.own().add(fields[1]);
+      }
+    }
+    return all;
+  }
+
+  private static List<Mark> marks(SortedMap<String, Properties> all, String prefix) {
+    List<Mark> marks = new ArrayList<>();
+    all.subMap(prefix, prefix + Character.MAX_VALUE)
+        .forEach(
+            (name, its) -> {
+              String place = its.values().get(PLACE);
+              marks.add(
+                  new Mark(
+                      name,
+                      its.required("guid"),
+                      Long.parseLong(its.required("createtxg")),
+                      place == null ? null : place.substring(1)));
+            });
+    marks.sort(Comparator.comparingLong(Mark::transaction));
+    return marks;
+  }
+
+  /** Nothing, if the dataset that the command ends with is not there. */
+  private List<String> listed(List<String> command) throws IOException {
+    try {
+      return zfs.run(command);
+    } catch (DataException e) {
+      if (!String.valueOf(e.getMessage())
+          .contains("'" + command.get(command.size() - 1) + "': dataset does not exist")) {
+        throw e;
+      }
+      log.trace("not there", e);
+      return List.of();
+    }
+  }
+}

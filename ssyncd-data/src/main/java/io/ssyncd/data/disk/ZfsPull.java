@@ -1,0 +1,263 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Offer;
+import io.ssyncd.data.disk.ZfsPart.Mark;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Brings a copy to one generation. Parts are found by guid and take their difference wherever they
+ * are; new ones come beside the copy; the top part comes last; only then is anything moved. So the
+ * generation before stays whole until this one is.
+ */
+final class ZfsPull {
+  private static final Logger log = LoggerFactory.getLogger(ZfsPull.class);
+  private static final Pattern PATH = Pattern.compile("(/[A-Za-z0-9_.: -]+)*");
+
+  private final ZfsPool pool;
+  private final Program zfs;
+  private final ZfsLayout layout;
+  private final GenerationName name;
+  private final Offer from;
+  private final List<Offer.Part> offered;
+  private final long epoch;
+
+  /** Which dataset takes a part, and which snapshot that ends with; none if it is new. */
+  private record Transfer(Offer.Part part, String into, String base) {}
+
+  ZfsPull(ZfsPool pool, GenerationName name, Offer from, long epoch) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+    this.layout = new ZfsLayout(pool);
+    this.name = name;
+    this.from = from;
+    this.offered = from.parts();
+    this.epoch = epoch;
+  }
+
+  void run() throws IOException {
+    checkOffer();
+    try {
+      resume();
+      transfer();
+    } catch (DataException e) {
+      if (DataException.reasonOf(e) == Reason.FULL) {
+        dropPartial(pool);
+      }
+      List<ZfsPart> copy = pool.tree(pool.copy);
+      Optional<Mark> common =
+          copy.isEmpty() ? Optional.empty() : common(copy.get(0), offered.get(0));
+      if (DataException.reasonOf(e) != Reason.BASE_DIFFERS || common.isEmpty()) {
+        throw e;
+      }
+      log.warn("somebody wrote into the copy, which is set aside: {}", e.getMessage());
+      dropPartial(pool);
+      layout.rewind(common.get().generation().orElseThrow(), epoch);
+      transfer();
+    }
+  }
+
+  /** Destroys new parts and half streams, of generations that never became whole here. */
+  static void dropPartial(ZfsPool pool) throws IOException {
+    for (ZfsPart part : interrupted(pool)) {
+      pool.zfs.run("receive", "-A", part.name());
+    }
+    if (pool.exists(pool.incoming)) {
+      pool.zfs.run("destroy", "-r", pool.incoming);
+    }
+  }
+
+  private void checkOffer() throws IOException {
+    if (!offered.stream()
+        .allMatch(part -> PATH.matcher(part.path()).matches() && part.id().matches("\\d+"))) {
+      throw DataException.refused("the other member's set is not of ZFS");
+    }
+    if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsOffer.ENCRYPTED))
+        && pool.get("encryption", pool.copies).equals("off")) {
+      throw DataException.refused("the set is encrypted, and " + pool.copies + " is not");
+    }
+  }
+
+  private void resume() throws IOException {
+    for (ZfsPart part : interrupted(pool)) {
+      try {
+        receive(part.name(), new Offer.Request("", "", part.value("receive_resume_token")));
+      } catch (DataException e) { // of either zfs; after a broken connection it is resumed again
+        log.warn("{} is not resumed, but begun again: {}", part.name(), e.getMessage());
+        zfs.run("receive", "-A", part.name());
+      }
+    }
+  }
+
+  private void transfer() throws IOException {
+    List<ZfsPart> copy = rewoundCopy();
+    List<ZfsPart> incoming = pool.tree(pool.incoming);
+    Map<String, ZfsPart> byGuid = new HashMap<>();
+    Stream.concat(copy.stream(), incoming.stream())
+        .forEach(part -> part.ours().forEach(each -> byGuid.put(each.guid(), part)));
+    List<Transfer> transfers = new ArrayList<>();
+    for (Offer.Part part : offered) {
+      transfers.add(plan(part, byGuid, copy));
+    }
+    boolean inPlace =
+        incoming.isEmpty()
+            && copy.size() == offered.size()
+            && transfers.stream()
+                .allMatch(each -> each.into().equals(pool.copy + each.part().path()));
+    if (!inPlace && incoming.isEmpty()) {
+      zfs.run("create", pool.incoming);
+    }
+    receiveAtOnce(transfers.subList(1, transfers.size()));
+    receive(transfers.get(0));
+    Map<String, Offer.Part> received =
+        transfers.stream().collect(Collectors.toMap(Transfer::into, Transfer::part));
+    Map<String, String> places = new TreeMap<>();
+    for (ZfsPart part : inPlace ? copy : copyAndIncoming(pool)) {
+      Offer.Part original = received.get(part.name());
+      if (original != null) {
+        setProperties(part, original.properties());
+        places.put(part.name(), original.path());
+      }
+    }
+    if (!inPlace) {
+      layout.arrange(name, places, epoch);
+    }
+  }
+
+  /** If the other member has lost our newest generation, an earlier one still saves a full copy. */
+  private List<ZfsPart> rewoundCopy() throws IOException {
+    List<ZfsPart> copy = pool.tree(pool.copy);
+    Optional<Mark> common = copy.isEmpty() ? Optional.empty() : common(copy.get(0), offered.get(0));
+    if (common.isEmpty()
+        || copy.get(0).after(common.get()).stream().allMatch(each -> each.generation().isEmpty())) {
+      return copy;
+    }
+    layout.rewind(common.get().generation().orElseThrow(), epoch);
+    return pool.tree(pool.copy);
+  }
+
+  private Transfer plan(Offer.Part part, Map<String, ZfsPart> byGuid, List<ZfsPart> copy)
+      throws IOException {
+    List<ZfsPart> related =
+        Stream.concat(Stream.of(part.id()), part.bases().stream())
+            .map(byGuid::get)
+            .filter(Objects::nonNull)
+            .distinct()
+            .toList();
+    for (ZfsPart own : related) {
+      Mark base = common(own, part).orElseThrow();
+      List<Mark> ahead = own.after(base);
+      if (ahead.stream().anyMatch(each -> each.generation().isPresent())) {
+        if (!ahead.stream().allMatch(each -> neverWasWhole(each, copy))) {
+          continue;
+        }
+        zfs.run("rollback", "-r", base.name());
+      }
+      return new Transfer(part, own.name(), base.guid());
+    }
+    return new Transfer(part, pool.incoming + "/" + part.id(), "");
+  }
+
+  private static boolean neverWasWhole(Mark snapshot, List<ZfsPart> copy) {
+    return snapshot
+        .generation()
+        .filter(its -> copy.isEmpty() || copy.get(0).snapshot(its).isEmpty())
+        .isPresent();
+  }
+
+  private static Optional<Mark> common(ZfsPart own, Offer.Part other) {
+    return own.ours().stream()
+        .filter(each -> other.follows(each.guid()))
+        .reduce((older, newer) -> newer);
+  }
+
+  /** After a failure no more is begun; none runs when this returns. */
+  private void receiveAtOnce(List<Transfer> transfers) throws IOException {
+    List<IOException> failures = new CopyOnWriteArrayList<>();
+    ExecutorService threads =
+        Executors.newFixedThreadPool(from.streams(), task -> new Thread(task, "data-receive"));
+    try {
+      CompletableFuture.allOf(
+              transfers.stream()
+                  .map(
+                      each ->
+                          CompletableFuture.runAsync(
+                              () -> {
+                                try {
+                                  if (failures.isEmpty()) {
+                                    receive(each);
+                                  }
+                                } catch (IOException e) {
+                                  failures.add(e);
+                                }
+                              },
+                              threads))
+                  .toArray(CompletableFuture[]::new))
+          .join();
+    } finally {
+      threads.shutdown();
+    }
+    if (!failures.isEmpty()) {
+      throw failures.get(0);
+    }
+  }
+
+  private void receive(Transfer transfer) throws IOException {
+    if (!transfer.base().equals(transfer.part().id())) {
+      receive(transfer.into(), new Offer.Request(transfer.part().path(), transfer.base(), ""));
+    }
+  }
+
+  private void receive(String into, Offer.Request request) throws IOException {
+    zfs.feed(
+        List.of("receive", pool.isOpenZfs() ? "-us" : "-u", into), to -> from.send(request, to));
+  }
+
+  /** First what keeps a mount point from being mounted. */
+  private void setProperties(ZfsPart part, Map<String, String> wanted) throws IOException {
+    String canMount = "off".equals(wanted.get("canmount")) ? "off" : "noauto";
+    if (!part.value("canmount").equals(canMount)) {
+      zfs.run("set", "canmount=" + canMount, part.name());
+    }
+    Map<String, String> present = part.carried();
+    for (String property : part.values().keySet()) {
+      String value = wanted.get(property);
+      if (ZfsPart.isCarried(property) && !Objects.equals(value, present.get(property))) {
+        zfs.run(
+            value == null
+                ? List.of("inherit", property, part.name())
+                : List.of("set", property + "=" + value, part.name()));
+      }
+    }
+  }
+
+  private static List<ZfsPart> interrupted(ZfsPool pool) throws IOException {
+    return pool.isOpenZfs()
+        ? copyAndIncoming(pool).stream()
+            .filter(part -> !part.value("receive_resume_token").isEmpty())
+            .toList()
+        : List.of();
+  }
+
+  private static List<ZfsPart> copyAndIncoming(ZfsPool pool) throws IOException {
+    return Stream.concat(pool.tree(pool.copy).stream(), pool.tree(pool.incoming).stream()).toList();
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.data.stream;
+
+import io.ssyncd.log.tls.Credentials;
+import io.ssyncd.log.tls.CredentialsException;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.TlsFiles;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Mutual TLS 1.3 by this member's files, which are read again once they change. Thread-safe. */
+public final class MemberTls {
+  private static final Logger log = LoggerFactory.getLogger(MemberTls.class);
+
+  /** Without Java's second compiler, which the daemon does without, ChaCha20 is the faster. */
+  private static final String[] CIPHERS = {
+    "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
+  };
+
+  private final TlsFiles files;
+  private final MemberName self;
+  private String fingerprint = "";
+  private @Nullable SSLContext context;
+
+  /** Reads nothing yet. */
+  public MemberTls(TlsFiles files, MemberName self) {
+    this.files = files;
+    this.self = self;
+  }
+
+  /** Shakes hands, with any member of this cluster. */
+  Connection open(Socket plain, boolean client) throws IOException {
+    plain.setTcpNoDelay(true);
+    plain.setSoTimeout((int) Connection.PROMPT.toMillis());
+
+    SSLSocket socket =
+        (SSLSocket) context().getSocketFactory().createSocket(plain, null, plain.getPort(), true);
+    socket.setUseClientMode(client);
+    socket.setNeedClientAuth(true);
+    socket.setEnabledProtocols(new String[] {"TLSv1.3"});
+    socket.setEnabledCipherSuites(CIPHERS);
+    socket.startHandshake();
+    try {
+      X509Certificate shown = (X509Certificate) socket.getSession().getPeerCertificates()[0];
+      shown.checkValidity(); // a session that is resumed has not
+      MemberName peer = MemberName.of(shown);
+      if (!peer.cluster().equals(self.cluster())) {
+        throw new IOException(peer + " is of another cluster");
+      }
+      return new Connection(plain, socket, peer.member());
+    } catch (CertificateException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private synchronized SSLContext context() throws IOException {
+    String now = files.fingerprint();
+    if (context == null || !now.equals(fingerprint)) {
+      fingerprint = now;
+      try {
+        context = load();
+      } catch (CredentialsException | GeneralSecurityException e) {
+        if (context == null) {
+          throw new IOException(e.getMessage(), e);
+        }
+        log.warn("the present certificate stays: {}", e.getMessage());
+      }
+    }
+    return context;
+  }
+
+  private SSLContext load() throws CredentialsException, GeneralSecurityException, IOException {
+    Credentials credentials = Credentials.load(files, self);
+    KeyStore store = KeyStore.getInstance("JKS"); // in memory alone; PKCS12 would take a second
+    store.load(null, null);
+    store.setKeyEntry(
+        "member",
+        credentials.key(),
+        new char[0],
+        credentials.chain().toArray(X509Certificate[]::new));
+    KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+    keys.init(store, new char[0]);
+    SSLContext made = SSLContext.getInstance("TLS");
+    made.init(keys.getKeyManagers(), new TrustManager[] {credentials.trust()}, null);
+    return made;
+  }
+}
