@@ -25,7 +25,9 @@ public enum HookEvent {
   /** A majority is in reach: for the first time, or again. */
   QUORUM_BACK,
   /** Each of these. */
-  ANY;
+  ANY,
+  /** A dataset is live here: its writers may start. */
+  DATA_LIVE;
 
   /** The word in lower case, its parts joined by hyphens. */
   public String word() {

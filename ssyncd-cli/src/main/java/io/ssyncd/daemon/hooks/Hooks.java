@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.hooks;
 
 import io.ssyncd.node.NodeChange;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
@@ -54,6 +55,8 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   private long skipped;
   private @Nullable Long skippedNanos;
   private boolean closing;
+  private boolean running;
+  private @Nullable NodeChange heard;
 
   private record Run(HookEvent event, List<String> command, Map<String, String> variables) {}
 
@@ -107,15 +110,49 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     HookEvent event = HookEvent.of(change);
     lock.lock();
     try {
-      submit(event, event, change);
-      submit(HookEvent.ANY, event, change);
+      heard = change;
+      Map<String, String> variables = variables(event, change);
+      submit(event, variables);
+      submit(HookEvent.ANY, variables);
       news.signalAll();
     } finally {
       lock.unlock();
     }
   }
 
-  private void submit(HookEvent hook, HookEvent event, NodeChange change) {
+  /**
+   * A dataset is live here. Passed over once the node leads no more: behind {@code draining} it
+   * would start writers that nothing stops.
+   */
+  public void dataLive(String set) {
+    lock.lock();
+    try {
+      if (heard != null && leads(heard)) {
+        Map<String, String> variables = variables(HookEvent.DATA_LIVE, heard);
+        variables.put("SET", set);
+        submit(HookEvent.DATA_LIVE, variables);
+        news.signalAll();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Whether the node does not lead, as far as was heard, and no hook waits or runs. */
+  public boolean haveSteppedDown() {
+    lock.lock();
+    try {
+      return (heard == null || !leads(heard)) && waiting.isEmpty() && !running;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private static boolean leads(NodeChange change) {
+    return change.state() != NodeState.FOLLOWER && change.state() != NodeState.DRAINING;
+  }
+
+  private void submit(HookEvent hook, Map<String, String> variables) {
     List<String> command = config.commands().get(hook);
     if (command == null || closing && !thread.isAlive()) {
       return;
@@ -127,7 +164,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
       count(oldest.event(), SKIPPED);
       log.warn("hook {} is left out: {} wait already", oldest.event().word(), MAX_WAITING);
     }
-    waiting.addLast(new Run(hook, command, variables(event, change)));
+    waiting.addLast(new Run(hook, command, variables));
   }
 
   private Map<String, String> variables(HookEvent event, NodeChange change) {
@@ -178,6 +215,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
         }
         news.await();
       }
+      running = true;
       return waiting.removeFirst();
     } finally {
       lock.unlock();
@@ -195,6 +233,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     }
     lock.lock();
     try {
+      running = false;
       count(run.event(), end.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
       if (good) {
         failures.remove(run.event());

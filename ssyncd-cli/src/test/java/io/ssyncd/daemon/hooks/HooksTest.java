@@ -87,6 +87,41 @@ class HooksTest {
     assertThat(said()).containsExactly("follower");
   }
 
+  @Test
+  void writersHaveStoppedOnceDrainingHasRun() throws Exception {
+    String program =
+        script(
+            "stop",
+            "echo runs >> " + dir + "/out",
+            "until [ -e " + dir + "/go ]; do sleep 0.05; done");
+    commands.put(HookEvent.DRAINING, List.of(program));
+    assertThat(begin().haveSteppedDown()).as("before any state").isTrue();
+    hooks.changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
+    assertThat(hooks.haveSteppedDown()).isFalse();
+
+    hooks.changed(state(NodeState.DRAINING, NodeState.ELECTED));
+    assertThat(hooks.haveSteppedDown()).isFalse();
+    await().atMost(PATIENCE).until(() -> !said().isEmpty());
+    assertThat(hooks.haveSteppedDown()).isFalse();
+
+    Files.createFile(dir.resolve("go"));
+    await().atMost(PATIENCE).until(hooks::haveSteppedDown);
+  }
+
+  @Test
+  void dataLiveNamesItsSet_andNeverRunsBehindDraining() throws Exception {
+    String program = script("tell", "echo $1 $SSYNCD_EVENT $SSYNCD_SET >> " + dir + "/out");
+    commands.put(HookEvent.DATA_LIVE, List.of(program, "own"));
+    commands.put(HookEvent.ANY, List.of(program, "any"));
+    begin().changed(state(NodeState.WRITING, NodeState.CAUGHT_UP));
+    hooks.dataLive("www");
+    hooks.changed(state(NodeState.DRAINING, NodeState.WRITING));
+    hooks.dataLive("late");
+
+    await().atMost(PATIENCE).until(hooks::haveSteppedDown);
+    assertThat(said()).containsExactly("any writing", "own data-live www", "any draining");
+  }
+
   /** Nothing would end that warning. */
   @Test
   void nobodyIsWarnedOfAHookThatWasTakenOutWhileItRan() throws Exception {
