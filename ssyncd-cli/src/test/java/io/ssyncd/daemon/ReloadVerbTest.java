@@ -79,6 +79,14 @@ class ReloadVerbTest {
   }
 
   @Test
+  void datasetsWaitForARestart() throws Exception {
+    write("hooks.timeout = 5 s, data.limit = off");
+    Answer answer = reload();
+    assertThat(answer.list("taken")).isEmpty();
+    assertThat(answer.list("restart")).contains("data.limit");
+  }
+
+  @Test
   void aFileWithAnErrorChangesNothingAndIsNamedWithItsLine() throws Exception {
     write("hooks.timeout = 7 s, promotion.gaet = strict");
     Answer answer = reload();

@@ -78,19 +78,27 @@ final class SetPlaces {
   }
 
   /**
-   * Why a set may not lie there; empty if it may.
+   * Why a file set may not lie there; empty if it may.
    *
    * @param programs its check and reload
    */
   Optional<String> objection(String name, Path path, Map<String, Path> programs) {
+    return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
+        ? Optional.of("is no directory: name the one that it is in, and exclude the others")
+        : take("that of set " + name, path, programs);
+  }
+
+  /**
+   * The same of any directory whose contents come from other members.
+   *
+   * @param name what it is, in words that go on after "overlaps with"
+   */
+  Optional<String> take(String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
       return Optional.of("is an absolute path, not " + path);
     }
     if (!path.normalize().equals(path)) {
       return Optional.of("goes up and down; say " + path.normalize());
-    }
-    if (Files.exists(path) && !Files.isDirectory(path)) {
-      return Optional.of("is no directory: name the one that it is in, and exclude the others");
     }
     Path real = real(path);
     if (SYSTEM.contains(path) || SYSTEM.contains(real)) {
@@ -116,7 +124,7 @@ final class SetPlaces {
     }
     for (Map.Entry<String, Path> other : sets.entrySet()) {
       if (overlap(path, other.getValue())) {
-        return Optional.of("overlaps with that of set " + other.getKey() + ", " + other.getValue());
+        return Optional.of("overlaps with " + other.getKey() + ", " + other.getValue());
       }
     }
     sets.put(name, path);

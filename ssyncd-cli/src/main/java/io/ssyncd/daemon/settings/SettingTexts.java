@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -19,6 +20,7 @@ final class SettingTexts {
     RecordKinds.all().keySet().forEach(kind -> SettingsReference.texts(kind).forEach(TEXTS::put));
     promotion();
     files();
+    data();
     rest();
   }
 
@@ -158,6 +160,36 @@ final class SettingTexts {
             + " files of editors are anyway.");
     add("files.sets.NAME.settle", "Edits are taken once nothing has changed for so long.");
     add("files.sets.NAME.keep", "How many versions are kept, to compare with and go back to.");
+  }
+
+  private static void data() {
+    add(
+        "data.port",
+        "Where other balancers pull datasets from this one, at the address of its log.");
+    add("data.every", "How often the leader takes a generation of each set that has changed.");
+    List<String> periods = List.of("seconds", "minutes", "hours", "days");
+    for (String each : periods) {
+      add(
+          "data.keep." + each,
+          "The newest generation of each of so many " + each + " stays beside the live set.");
+    }
+    for (String each : periods) {
+      add("data.keep-copies." + each, "The same in a copy; else as data.keep." + each + " says.");
+    }
+    add("data.away", "For so long a member that is away can come back by a difference.");
+    add(
+        "data.min-free",
+        "With less of the pool free, 0 % to 99 %, old generations go, and then no new ones come.");
+    add("data.limit", "What this member pulls at most, of all sets together; off for no limit.");
+    add("data.streams", "How many datasets it pulls at once.");
+    add(
+        "data.sets.NAME.zfs",
+        "A dataset that is live on the leader, with all below it; not the root of a pool.");
+    add("data.sets.NAME.btrfs", "Or the path of a subvolume, without files of ssyncd's own.");
+    add(
+        "data.sets.NAME.copies",
+        "Where copies and generations lie: a dataset of the same pool, or a directory of the same"
+            + " mount. It is made if it is missing; sets may share it.");
   }
 
   private static void rest() {

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.settings;
 
 import io.ssyncd.daemon.hooks.HookConfig;
+import io.ssyncd.data.DataConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
@@ -27,6 +28,7 @@ import java.util.TreeMap;
  * @param metrics where Prometheus scrapes; empty for {@code off}
  * @param legacy what is done for an old pair
  * @param files directories that members hold equally; empty without a section {@code files}
+ * @param data datasets that are live on the leader; empty without a section {@code data}
  * @param warnings what is allowed but should be known: said at every start and by {@code --check}
  * @param values what holds of each key, such as {@code hooks.timeout}, whether the file says so or
  *     not; a name that has keys of its own stands there too, with nothing
@@ -40,6 +42,7 @@ public record Settings(
     Optional<InetSocketAddress> metrics,
     Legacy legacy,
     Optional<List<FileSet>> files,
+    Optional<DataConfig> data,
     List<Warning> warnings,
     SortedMap<String, String> values) {
 
@@ -54,7 +57,7 @@ public record Settings(
   /** The same, of another node, and with other warnings. */
   public Settings with(NodeConfig other, List<Warning> instead) {
     return new Settings(
-        other, minFreeBytes, control, kinds, hooks, metrics, legacy, files, instead, values);
+        other, minFreeBytes, control, kinds, hooks, metrics, legacy, files, data, instead, values);
   }
 
   /**

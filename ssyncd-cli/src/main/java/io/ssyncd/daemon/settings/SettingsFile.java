@@ -3,6 +3,7 @@ package io.ssyncd.daemon.settings;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import io.ssyncd.daemon.hooks.HookConfig;
+import io.ssyncd.data.DataConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
@@ -141,13 +142,18 @@ public final class SettingsFile {
         LegacySection.read(
             ssyncd.section("legacy"), ssyncd.section("control"), log.orElse(null), warnings);
     Section files = ssyncd.section("files");
-    Optional<List<FileSet>> sets =
-        files.present()
-            ? Optional.of(
-                new FilesSection(
-                        log.orElse(null), places(ssyncd, dataDir, log, hooks, endpoints), warnings)
-                    .read(files))
-            : Optional.empty();
+    Section data = ssyncd.section("data");
+    Optional<List<FileSet>> sets = Optional.empty();
+    Optional<DataConfig> datasets = Optional.empty();
+    if (files.present() || data.present()) {
+      SetPlaces places = places(ssyncd, dataDir, log, hooks, endpoints);
+      if (files.present()) {
+        sets = Optional.of(new FilesSection(log.orElse(null), places, warnings).read(files));
+      }
+      if (data.present()) {
+        datasets = Optional.of(DataSection.read(data, log.orElse(null), places));
+      }
+    }
     ssyncd.end();
     LogConfig logConfig = log.orElse(null);
     if (logConfig == null) {
@@ -180,11 +186,12 @@ public final class SettingsFile {
         metrics,
         legacy,
         sets,
+        datasets,
         warnings,
         values);
   }
 
-  /** Where file sets may lie: nowhere around what this daemon believes or runs. */
+  /** Where sets may lie: nowhere around what this daemon believes or runs. */
   private SetPlaces places(
       Section ssyncd,
       Path dataDir,

@@ -57,7 +57,7 @@ class ExamplesTest {
     List<Feed> feeds =
         switch (example.getFileName().toString()) {
           case "nftables-farm.conf" -> List.of(new Feed(Kind.NFT, Feed.ALL_TABLES));
-          case "haproxy-files.conf" -> List.of();
+          case "haproxy-files.conf", "datasets.conf" -> List.of();
           default -> List.of(Feed.farm("shop"), Feed.RECENT);
         };
     assertThat(settings.node().feeds()).containsAll(feeds);

@@ -1,0 +1,98 @@
+package io.ssyncd.daemon.settings;
+
+import io.ssyncd.data.Dataset;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * Where a dataset may lie. It is renamed and replaced as a whole, so nothing else lies in it, nor
+ * among the copies; but sets may share the place of those.
+ */
+final class DataPlaces {
+  private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");
+
+  /** Of the 255 that ZFS allows; the rest is for children and snapshots. */
+  private static final int MOST_ZFS_CHARS = 128;
+
+  private final SetPlaces paths;
+
+  /** Datasets of ZFS that were named before, by their keys. */
+  private final Map<String, String> datasets = new LinkedHashMap<>();
+
+  private final Set<String> zfsCopies = new HashSet<>();
+  private final Set<Path> btrfsCopies = new HashSet<>();
+
+  DataPlaces(SetPlaces paths) {
+    this.paths = paths;
+  }
+
+  /** Notes in its section what is wrong with the places of a set. */
+  void check(Dataset set, Section section) {
+    switch (set.fileSystem()) {
+      case ZFS -> zfs(set, section);
+      case BTRFS -> btrfs(section);
+    }
+  }
+
+  private void zfs(Dataset set, Section section) {
+    boolean live = takeDataset(section, "zfs", set.live());
+    boolean copies = !zfsCopies.add(set.copies()) || takeDataset(section, "copies", set.copies());
+    if (live && copies) {
+      String pool = set.live().substring(0, set.live().indexOf('/'));
+      if (!set.copies().startsWith(pool + "/")) {
+        section.wrong("copies", "is not in the pool " + pool + ": a copy goes live by a rename");
+      }
+    }
+  }
+
+  private boolean takeDataset(Section section, String key, String name) {
+    Optional<String> objection = objection(name);
+    objection.ifPresentOrElse(
+        why -> section.wrong(key, why), () -> datasets.put(section.name(key), name));
+    return objection.isEmpty();
+  }
+
+  private Optional<String> objection(String name) {
+    List<String> components = List.of(name.split("/", -1));
+    if (name.length() > MOST_ZFS_CHARS
+        || !components.stream().allMatch(COMPONENT.asMatchPredicate())) {
+      return Optional.of(
+          "is POOL/DATASET, up to "
+              + MOST_ZFS_CHARS
+              + " characters, each name a letter or digit and then"
+              + " also _ . : -, not \""
+              + name
+              + "\"");
+    }
+    if (components.size() == 1) {
+      return Optional.of("is the root of a pool: name a dataset below " + name);
+    }
+    return datasets.entrySet().stream()
+        .filter(other -> holds(name, other.getValue()) || holds(other.getValue(), name))
+        .map(other -> "overlaps with " + other.getKey() + ", " + other.getValue())
+        .findFirst();
+  }
+
+  private static boolean holds(String parent, String child) {
+    return (child + "/").startsWith(parent + "/");
+  }
+
+  private void btrfs(Section section) {
+    takePath(section, "btrfs");
+    if (btrfsCopies.add(section.path("copies", ""))) {
+      takePath(section, "copies");
+    }
+  }
+
+  private void takePath(Section section, String key) {
+    paths
+        .take(section.name(key), section.path(key, ""), Map.of())
+        .ifPresent(why -> section.wrong(key, why));
+  }
+}

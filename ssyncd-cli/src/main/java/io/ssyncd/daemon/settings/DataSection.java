@@ -1,0 +1,144 @@
+package io.ssyncd.daemon.settings;
+
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.Retention;
+import io.ssyncd.log.LogConfig;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads {@code data}: datasets that are live on the leader, with a copy on every other balancer.
+ * Whether this host has such pools is not asked here: sessions go on without them.
+ */
+final class DataSection {
+  private static final Retention KEEP = new Retention(0, 10, 24, 14);
+  private static final Pattern PERCENT = Pattern.compile("([0-9]{1,2}) ?%?");
+  private static final long LEAST_BYTES_PER_SECOND = 1000;
+
+  private DataSection() {}
+
+  /**
+   * @param log null if this node is none of the members, which is a problem that was noted
+   * @param taken knows the daemon's own files, and the file sets
+   */
+  static DataConfig read(Section data, @Nullable LogConfig log, SetPlaces taken) {
+    int port = data.integer("port", 7778, 1, 65535);
+    if (log != null && log.self().port() == port) {
+      data.wrong("port", "is " + port + ", where this member's log listens: give it another");
+    }
+    Duration second = Duration.ofSeconds(1);
+    Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
+    Retention keep = retention(data.section("keep"), KEEP);
+    Retention keepCopies = retention(data.section("keep-copies"), keep);
+    bound(data, keep, keepCopies);
+    Duration away = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
+    int minFree = minFree(data);
+    long limit = limit(data);
+    int streams = data.integer("streams", 2, 1, DataConfig.MOST_STREAMS);
+    List<Dataset> sets = sets(data.section("sets"), new DataPlaces(taken));
+    if (sets.size() > Dataset.MOST_SETS) {
+      data.wrong("sets", "are more than " + Dataset.MOST_SETS);
+    }
+    if (!sets.isEmpty() && log != null && log.tls().isEmpty()) {
+      data.wrong(
+          "sets",
+          "travel by TLS alone: give cluster.tls certificates (ssyncd tls init makes them)");
+    }
+    data.end();
+    return new DataConfig(port, every, keep, keepCopies, away, minFree, limit, streams, sets);
+  }
+
+  private static Retention retention(Section keep, Retention fallback) {
+    int most = Retention.MOST_GENERATIONS;
+    Retention read =
+        new Retention(
+            keep.integer("seconds", fallback.seconds(), 0, most),
+            keep.integer("minutes", fallback.minutes(), 0, most),
+            keep.integer("hours", fallback.hours(), 0, most),
+            keep.integer("days", fallback.days(), 0, most));
+    keep.end();
+    return read;
+  }
+
+  /** The log names every generation that either keeps. */
+  private static void bound(Section data, Retention keep, Retention copies) {
+    int all =
+        Math.max(keep.seconds(), copies.seconds())
+            + Math.max(keep.minutes(), copies.minutes())
+            + Math.max(keep.hours(), copies.hours())
+            + Math.max(keep.days(), copies.days());
+    if (all > Retention.MOST_GENERATIONS) {
+      boolean same = keep.equals(copies);
+      data.wrong(
+          same ? "keep" : "keep-copies",
+          (same ? "comes to " : "and keep come to ")
+              + all
+              + " generations, defaults included; a set has "
+              + Retention.MOST_GENERATIONS
+              + " at most");
+    }
+  }
+
+  private static int minFree(Section data) {
+    String text = data.string("min-free", "10 %");
+    Matcher percent = PERCENT.matcher(text);
+    if (!percent.matches()) {
+      data.wrong("min-free", "is 0 % to 99 %, not \"" + text + "\"");
+      return 0;
+    }
+    return Integer.parseInt(percent.group(1));
+  }
+
+  private static long limit(Section data) {
+    String text = data.string("limit", "50 MB/s");
+    long bytes = text.endsWith("/s") ? bytes(text.substring(0, text.length() - 2)) : 0;
+    if (bytes < LEAST_BYTES_PER_SECOND && !text.equals("off")) {
+      data.wrong("limit", "is off, or 1 kB/s or more, such as 50 MB/s, not \"" + text + "\"");
+    }
+    return bytes;
+  }
+
+  /** 0 if it is no size. */
+  private static long bytes(String size) {
+    try {
+      return ConfigFactory.parseMap(Map.of("size", size)).getBytes("size");
+    } catch (ConfigException | IllegalArgumentException e) {
+      return 0;
+    }
+  }
+
+  private static List<Dataset> sets(Section named, DataPlaces places) {
+    List<Dataset> sets = new ArrayList<>();
+    for (String name : named.names()) {
+      if (!Dataset.NAME.matcher(name).matches()) {
+        named.wrong(name, "is no name of a set: letters, digits, hyphens, _, up to 48");
+        continue;
+      }
+      Section set = named.section(name);
+      Optional<String> zfs = set.string("zfs");
+      Optional<String> btrfs = set.string("btrfs");
+      String copies = set.required("copies");
+      set.end();
+      if (zfs.isPresent() == btrfs.isPresent()) {
+        named.wrong(name, "has either zfs = POOL/DATASET or btrfs = /PATH");
+      } else if (!copies.isEmpty()) {
+        Dataset dataset =
+            zfs.isPresent()
+                ? new Dataset(name, Dataset.FileSystem.ZFS, zfs.get(), copies)
+                : new Dataset(name, Dataset.FileSystem.BTRFS, btrfs.orElseThrow(), copies);
+        places.check(dataset, set);
+        sets.add(dataset);
+      }
+    }
+    return sets;
+  }
+}

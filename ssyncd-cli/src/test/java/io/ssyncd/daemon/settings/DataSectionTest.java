@@ -1,0 +1,176 @@
+package io.ssyncd.daemon.settings;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.Retention;
+import io.ssyncd.log.tls.Authority;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What {@code data} says, and what is refused. */
+class DataSectionTest {
+  @TempDir static Path dir;
+
+  @BeforeAll
+  static void makeCertificates() throws IOException {
+    Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
+  }
+
+  private static DataConfig read(String data) throws IOException, SettingsException {
+    return read("certificate = DIR/lb1.crt, key = DIR/lb1.key, ca = DIR/ca.crt", data);
+  }
+
+  private static DataConfig read(String tls, String data) throws IOException, SettingsException {
+    String text =
+        """
+        ssyncd {
+          node = lb1, data-dir = /srv/own/log
+          cluster { tls { %s }, members { lb1 { address = "127.0.0.1:7777" } } }
+          files.sets.web.path = /srv/files/web
+          data { %s }
+        }
+        """
+            .formatted(tls, data);
+    Path file = Files.writeString(dir.resolve("etc.conf"), text.replace("DIR", dir.toString()));
+    return SettingsFile.read(file).data().orElseThrow();
+  }
+
+  @Test
+  void defaultsMayBeSaid() throws Exception {
+    String sets =
+        """
+        sets {
+          www   { zfs = tank/www, copies = tank/ssyncd }
+          certs { btrfs = /srv/certs, copies = /srv/.ssyncd }
+        }
+        """;
+    String defaults =
+        """
+        port = 7778
+        every = 1 m
+        keep { seconds = 0, minutes = 10, hours = 24, days = 14 }
+        away = 7 d
+        min-free = 10 %
+        limit = 50 MB/s
+        streams = 2
+        """;
+    Retention keep = new Retention(0, 10, 24, 14);
+    List<Dataset> both =
+        List.of(
+            new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd"),
+            new Dataset("certs", Dataset.FileSystem.BTRFS, "/srv/certs", "/srv/.ssyncd"));
+
+    assertThat(read(defaults + sets))
+        .isEqualTo(read(sets))
+        .isEqualTo(
+            new DataConfig(
+                7778,
+                Duration.ofMinutes(1),
+                keep,
+                keep,
+                Duration.ofDays(7),
+                10,
+                50_000_000,
+                2,
+                both));
+  }
+
+  @Test
+  void copiesKeepWhatTheLiveSetDoesUnlessToldOtherwise() throws Exception {
+    DataConfig data = read("keep.hours = 4, keep-copies.days = 50");
+    assertThat(data.keep()).isEqualTo(new Retention(0, 10, 4, 14));
+    assertThat(data.keepCopies()).isEqualTo(new Retention(0, 10, 4, 50));
+  }
+
+  @Test
+  void limitsCanBeLifted() throws Exception {
+    assertThat(read("limit = off").bytesPerSecond()).isZero();
+    assertThat(read("min-free = 0").minFreePercent()).isZero();
+  }
+
+  @Test
+  void setsShareThePlaceOfTheirCopies() throws Exception {
+    String sets =
+        """
+        sets.a { zfs = t/www, copies = t/c }, sets.b { zfs = t/www2, copies = t/c }
+        sets.c { btrfs = /srv/a, copies = /srv/c }, sets.d { btrfs = /srv/a2, copies = /srv/c/ }
+        """;
+    assertThat(read(sets).sets()).hasSize(4);
+  }
+
+  @Test
+  void setsNeedTls() {
+    assertThatThrownBy(() -> read("enabled = false", "sets.a { zfs = t/a, copies = t/c }"))
+        .hasMessageContaining(":5: ssyncd.data.sets travel by TLS alone");
+  }
+
+  @Test
+  void setsAreBounded() {
+    StringBuilder sets = new StringBuilder();
+    for (int i = 0; i <= Dataset.MOST_SETS; i++) {
+      sets.append("sets.s%d { zfs = t/s%d, copies = t/c }, ".formatted(i, i));
+    }
+    isRefusedWithFileLineAndKey(sets.toString(), "sets are more than 16");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          port = 7777 | port is 7777, where this member's log listens
+          every = 900 ms | every is 1000 ms to
+          streams = 9 | streams is 1 to 8
+          min-free = 100 % | min-free is 0 % to 99 %
+          min-free = 1 GB | min-free is 0 % to 99 %
+          limit = 50 MB | limit is off, or
+          limit = -5 MB/s | limit is off, or
+          limit = 999 YB/s | limit is off, or
+          limit = fast/s | limit is off, or
+          keep.days = 31 | keep comes to 65 generations
+          keep-copies { hours = 0, days = 31 } | keep-copies and keep come to 65
+          keep.weeks = 1 | keep.weeks is unknown
+          sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is no name
+          sets.a { copies = t/c } | sets.a has either
+          sets.a { zfs = t/a, btrfs = /srv/a, copies = t/c } | sets.a has either
+          sets.a { zfs = t/a } | sets.a.copies is missing
+          sets.a { zfs = t/a, copies = t2/c } | sets.a.copies is not in the pool t
+          sets.a { zfs = t, copies = t/c } | sets.a.zfs is the root of a pool
+          sets.a { zfs = t/-r, copies = t/c } | sets.a.zfs is POOL/DATASET
+          sets.a { zfs = "t/a@b", copies = t/c } | sets.a.zfs is POOL/DATASET
+          sets.a { zfs = t/a, copies = t/c/ } | sets.a.copies is POOL/DATASET
+          sets.a { zfs = t/a, copies = t/a/c } | sets.a.copies overlaps with data.sets.a.zfs
+          sets.a { zfs = t/c/a, copies = t/c } | sets.a.copies overlaps with data.sets.a.zfs
+          sets { a { zfs = t/a, copies = t/c }, b { zfs = t/a/b, copies = t/c } } | sets.b.zfs overlaps
+          sets { a { zfs = t/a, copies = t/c }, b { zfs = t/c/b, copies = t/c } } | sets.b.zfs overlaps
+          sets.a { btrfs = srv/a, copies = /srv/c } | sets.a.btrfs is an absolute path
+          sets.a { btrfs = /srv/a, copies = c } | sets.a.copies is an absolute path
+          sets.a { btrfs = /srv/a, copies = /srv/a/c } | sets.a.copies overlaps with data.sets.a
+          sets.a { btrfs = /srv/own, copies = /srv/c } | sets.a.btrfs overlaps with data-dir
+          sets.a { btrfs = DIR, copies = /srv/c } | sets.a.btrfs holds
+          sets.a { btrfs = /srv/files, copies = /srv/c } | sets.a.btrfs overlaps with that of set web
+          sets { a { btrfs = /a, copies = /c }, b { btrfs = /a, copies = /c } } | sets.b.btrfs overlaps
+          """)
+  void isRefusedWithFileLineAndKey(String data, String why) {
+    assertThatExceptionOfType(SettingsException.class)
+        .isThrownBy(() -> read(data))
+        .satisfies(
+            refused ->
+                assertThat(refused.problems())
+                    .singleElement()
+                    .asString()
+                    .contains("etc.conf:5: ssyncd.data." + why));
+  }
+}
