@@ -122,3 +122,22 @@ tests:
               description: >-
                 `ssyncdctl status` there says what is wrong and what to do; docs/warnings.md says more of
                 sink-failed.
+
+  - name: a copy is old
+    interval: 1m
+    input_series:
+      - { series: 'ssyncd_data_age_seconds{job="ssyncd", instance="lb1", set="www", member="lb2"}', values: "40x40" }
+      - { series: 'ssyncd_data_age_seconds{job="ssyncd", instance="lb3", set="www", member="lb2"}', values: "0+60x40" }
+      - { series: 'ssyncd_data_age_seconds{job="ssyncd", instance="lb1", set="www", member="lb3"}', values: "0+60x40" }
+    alert_rule_test:
+      - alertname: SsyncdDataOld
+        eval_time: 18m
+      - alertname: SsyncdDataOld
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ssyncd, set: www, member: lb3 }
+            exp_annotations:
+              summary: "lb3: its copy of www is 25m 0s old"
+              description: >-
+                A failover to it would lose what was written since. `ssyncdctl status` there and on the leader
+                says why.

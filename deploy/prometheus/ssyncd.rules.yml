@@ -74,6 +74,18 @@ groups:
             Each change costs clients a moment. Look for a host or a network that is overloaded, and, if
             the address moves too, at keepalived's log.
 
+      - alert: SsyncdDataOld
+        # For data.every of up to 5 minutes. Each member tells of all copies; one that is cut off knows less.
+        expr: min by (job, set, member) (ssyncd_data_age_seconds) > 900
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }}: its copy of {{ $labels.set }} is {{ $value | humanizeDuration }} old"
+          description: >-
+            A failover to it would lose what was written since. `ssyncdctl status` there and on the leader
+            says why.
+
       - alert: SsyncdWarning
         # Some are choices: they are no trouble of the service.
         expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written"} > 0

@@ -126,6 +126,23 @@ public final class Advice {
               "files-sandbox",
               "name it in files.conf beside the unit, and restart: see docs/files.md"),
           Map.entry("files-program", "install it, or mind its path; files wait, sessions do not"),
+          Map.entry("data-not-started", "where the data is, as leader: ssyncdctl data start SET"),
+          Map.entry(
+              "data-not-live",
+              "ssyncdctl data says who has a copy; there: ssyncdctl switch master"),
+          Map.entry(
+              "data-behind", "ssyncdctl status on that member; mind data.limit and data.port"),
+          Map.entry("data-away", "bring that member back; after data.away it may need a full copy"),
+          Map.entry("data-full", "make room in that pool; mind data.keep and what is set aside"),
+          Map.entry(
+              "data-busy", "stop what uses it, best by hooks.draining; tried again by itself"),
+          Map.entry("data-failed", "the text says why; tried again by itself"),
+          Map.entry("data-aside", "take from it what is wanted; then ssyncdctl data drop NAME"),
+          Map.entry(
+              "data-nested",
+              "make them plain directories, or move them out into sets of their own"),
+          Map.entry("data-differ", "give all members the same data.sets, and restart them in turn"),
+          Map.entry("data-port", "free that port, or mind data.port; tried again by itself"),
           Map.entry("track-file", "mind the permissions of its directory"),
           Map.entry("others-can-change", "as the text says; it works all the same"),
           Map.entry("data-directory-gone", "restart it while the others are in sync"),

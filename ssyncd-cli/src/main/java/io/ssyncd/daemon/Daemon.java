@@ -1,14 +1,13 @@
 package io.ssyncd.daemon;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.typesafe.config.ConfigUtil;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.ControlSockets;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Overview;
+import io.ssyncd.daemon.control.ServicePart;
 import io.ssyncd.daemon.control.Verbs;
 import io.ssyncd.daemon.files.FilesPart;
-import io.ssyncd.daemon.files.NoSets;
 import io.ssyncd.daemon.hooks.Hooks;
 import io.ssyncd.daemon.legacy.Legacy;
 import io.ssyncd.daemon.metrics.FollowedCollector;
@@ -21,7 +20,6 @@ import io.ssyncd.daemon.systemd.Systemd;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -31,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -106,12 +103,11 @@ final class Daemon {
       throws IOException, LogRefusedException, InterruptedException {
     Process beside = null;
     ReloadVerb reload = new ReloadVerb(files.configuration(), settings, this::read);
-    List<ClusterService> services = Services.of(settings);
     try (Hooks hooks = hooks();
-        FilesPart sets = settings.files().isPresent() ? FilesPart.of(services) : null;
-        SyncNode node = Wiring.node(settings, services);
+        ServiceParts parts = new ServiceParts(settings, hooks);
+        SyncNode node = Wiring.node(settings, parts.services());
         Legacy legacy = new Legacy(settings, node);
-        ControlSockets control = control(node, legacy, sets, reload)) {
+        ControlSockets control = control(node, legacy, parts, reload)) {
       node.onChange(hooks);
       node.onChange(legacy);
       node.show(hooks);
@@ -120,9 +116,11 @@ final class Daemon {
       node.show(files);
       systemd.tell(() -> new Systemd.Report(false, true, "reading its log"));
       node.start();
-      if (sets != null) {
-        node.show(sets);
-        takeNews(reload, sets);
+      for (ServicePart part : parts.all()) {
+        node.show(part);
+        if (part instanceof FilesPart sets) {
+          takeNews(reload, sets);
+        }
       }
       // Only now: keepalived's process tracking must neither take a --check for a daemon that runs,
       // nor believe what an earlier daemon left in the track file.
@@ -136,13 +134,13 @@ final class Daemon {
           .with(
               "control\\.(mode|group|viewers|secrets)",
               (next, changed) -> control.exchange(next.control()))
-          .with("metrics\\.listen", (next, changed) -> serveMetrics(node, hooks, legacy, sets))
+          .with("metrics\\.listen", (next, changed) -> serveMetrics(node, hooks, legacy, parts))
           .with(
               "(follower|cluster\\.members|" + kinds(settings) + ")\\..*",
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ChangedFeeds(changed)));
       synchronized (this) {
-        metrics = metrics(node, hooks, legacy, sets);
+        metrics = metrics(node, hooks, legacy, parts);
       }
       control.start();
       legacy.begin();
@@ -196,20 +194,17 @@ final class Daemon {
   }
 
   private ControlSockets control(
-      SyncNode node, Legacy legacy, @Nullable FilesPart sets, ReloadVerb reload)
-      throws IOException {
+      SyncNode node, Legacy legacy, ServiceParts parts, ReloadVerb reload) throws IOException {
     boolean pair = settings.node().log().pairing().isPresent();
-    Verbs verbs = pair ? Verbs.ofPair(node, this::end) : new Verbs(node, this::end, more(sets));
+    Verbs verbs =
+        pair
+            ? Verbs.ofPair(node, this::end)
+            : new Verbs(node, this::end, parts.overviews(), parts.delay());
     verbs.add(legacy.verbs());
-    verbs.add(sets == null ? NoSets.verbs() : sets.verbs());
+    verbs.add(parts.verbs());
     verbs.add(Map.of("reload", reload));
     legacy.answerWith(verbs);
     return new ControlSockets(settings.control(), verbs);
-  }
-
-  /** What the status and its page have beside what the node itself tells. */
-  private static Map<String, Supplier<JsonNode>> more(@Nullable FilesPart sets) {
-    return sets == null ? Map.of() : Map.of("files", sets::overview);
   }
 
   private Hooks hooks() {
@@ -219,9 +214,9 @@ final class Daemon {
 
   /** At another place from now on. */
   private synchronized void serveMetrics(
-      SyncNode node, Hooks hooks, Legacy legacy, @Nullable FilesPart sets) throws IOException {
+      SyncNode node, Hooks hooks, Legacy legacy, ServiceParts parts) throws IOException {
     closeMetrics();
-    metrics = metrics(node, hooks, legacy, sets);
+    metrics = metrics(node, hooks, legacy, parts);
     if (metrics == null && settings.metrics().isPresent()) {
       throw new IOException("no metrics there; the daemon's log says why");
     }
@@ -235,20 +230,18 @@ final class Daemon {
   }
 
   private @Nullable MetricsServer metrics(
-      SyncNode node, Hooks hooks, Legacy legacy, @Nullable FilesPart sets) {
+      SyncNode node, Hooks hooks, Legacy legacy, ServiceParts parts) {
     if (settings.metrics().isEmpty()) {
       return null;
     }
     try {
       InetSocketAddress listen = settings.metrics().get();
-      Overview overview = new Overview(node, more(sets));
+      Overview overview = new Overview(node, parts.overviews());
       List<MultiCollector> collectors = new ArrayList<>();
       collectors.add(new HooksCollector(hooks::counts));
       collectors.add(new FollowedCollector(node::followed));
       collectors.add(legacy.collector());
-      if (sets != null) {
-        collectors.add(sets.collector());
-      }
+      parts.all().forEach(part -> collectors.add(part.collector()));
       MetricsServer server =
           new MetricsServer(
               listen,

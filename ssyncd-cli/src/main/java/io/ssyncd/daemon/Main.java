@@ -3,6 +3,7 @@ package io.ssyncd.daemon;
 import io.ssyncd.cli.Complaint;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.data.OpenData;
 import io.ssyncd.daemon.pair.Background;
 import io.ssyncd.daemon.pair.PairOptions;
 import io.ssyncd.daemon.pair.PairStart;
@@ -151,6 +152,11 @@ public final class Main implements Callable<Integer> {
       return Exit.CONFIGURATION;
     }
     if (check) {
+      List<String> unfit = settings.data().isPresent() ? OpenData.objections(settings) : List.of();
+      if (!unfit.isEmpty()) {
+        unfit.forEach(why -> say(file + ": " + why));
+        return Exit.CONFIGURATION;
+      }
       List<Warning> warnings = warnings(settings, new TrustedFiles(settings, file, true));
       warnings.forEach(w -> say("warning: " + w.text()));
       String found = warnings.isEmpty() ? " is fine" : " can start; mind the warnings";

@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
-/** The state machines that the daemon has beside its table: a new one is a line here. */
+/** The state machines beside the table that need only the settings: a new one is a line here. */
 public final class Services {
   private static final List<Function<Settings, Optional<ClusterService>>> ALL =
       new CopyOnWriteArrayList<>(

@@ -86,7 +86,7 @@ class MetricsPageTest {
     String manual = Files.readString(TOP.resolve("docs/metrics.md"));
 
     assertThat(Pattern.compile("alert: (\\w+)").matcher(rules).results().map(a -> a.group(1)))
-        .hasSize(6)
+        .hasSize(7)
         .allSatisfy(alert -> assertThat(manual).contains("| `" + alert + "` |"));
   }
 

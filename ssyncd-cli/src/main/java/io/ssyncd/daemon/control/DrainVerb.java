@@ -7,6 +7,7 @@ import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -21,13 +22,15 @@ final class DrainVerb implements Verb {
   private static final Logger log = LoggerFactory.getLogger(DrainVerb.class);
 
   private final SyncNode node;
+  private final Duration delay;
   private final Runnable quit;
 
   /**
    * @param quit ends the daemon; returns at once
    */
-  DrainVerb(SyncNode node, Runnable quit) {
+  DrainVerb(SyncNode node, Duration delay, Runnable quit) {
     this.node = node;
+    this.delay = delay;
     this.quit = quit;
   }
 
@@ -35,7 +38,7 @@ final class DrainVerb implements Verb {
   public void answer(ObjectNode request, Reply reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     boolean force = request.path("force").asBoolean();
-    HandOver handOver = new HandOver(node, request);
+    HandOver handOver = new HandOver(node, delay, request);
     Optional<String> obstacle = obstacle(node.status());
     if (obstacle.isPresent() && !force) {
       throw new LogUnavailableException(obstacle.get());
@@ -56,7 +59,7 @@ final class DrainVerb implements Verb {
     try {
       reply.result(
           Exit.OK,
-          PingVerb.pid()
+          QuitVerb.ending(delay)
               .put("version", 1)
               .put("successor", successor)
               .put("forced", obstacle.orElse(null)));

@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.control;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeState;
@@ -25,13 +24,16 @@ final class HandOver {
   private static final Duration LOOK = Duration.ofMillis(100);
 
   private final SyncNode node;
+  private final Duration delay;
   private final int seconds;
 
   /**
+   * @param delay as {@link ServicePart#delay}
    * @param request may say how long to wait, {@code timeoutSeconds}
    */
-  HandOver(SyncNode node, ObjectNode request) {
+  HandOver(SyncNode node, Duration delay, ObjectNode request) {
     this.node = node;
+    this.delay = delay;
     this.seconds = request.path("timeoutSeconds").asInt(SECONDS);
     if (seconds < 1 || seconds > MAX_SECONDS) {
       throw new IllegalArgumentException("a timeout is 1 to " + MAX_SECONDS + " s");
@@ -48,8 +50,8 @@ final class HandOver {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     NodeStatus status = node.status();
     if (Objects.equals(status.leader(), status.node())) {
-      step(reply, "handing leadership on");
-      Wish.granted(node.transfer(null));
+      reply.step("handing leadership on");
+      Wish.transferred(node.transfer(null), delay, reply);
     }
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
     String last = "";
@@ -74,7 +76,7 @@ final class HandOver {
       }
       // Also when nothing is new: what a client that has left wanted must not be done.
       if (!now.equals(last) || System.nanoTime() - said >= SAY_AGAIN.toNanos()) {
-        step(reply, now);
+        reply.step(now);
         last = now;
         said = System.nanoTime();
       }
@@ -88,10 +90,5 @@ final class HandOver {
         .filter(member -> member.name().equals(status.leader()))
         .filter(member -> !member.name().equals(status.node()))
         .findFirst();
-  }
-
-  private static void step(Reply reply, String text) throws IOException {
-    reply.item(JsonNodeFactory.instance.objectNode().put("step", text));
-    reply.flush();
   }
 }

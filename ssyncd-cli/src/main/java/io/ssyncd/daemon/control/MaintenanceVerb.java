@@ -6,6 +6,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,9 +14,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class MaintenanceVerb implements Verb {
   private final SyncNode node;
+  private final Duration delay;
 
-  MaintenanceVerb(SyncNode node) {
+  MaintenanceVerb(SyncNode node, Duration delay) {
     this.node = node;
+    this.delay = delay;
   }
 
   @Override
@@ -29,7 +32,7 @@ final class MaintenanceVerb implements Verb {
     String successor = null;
     String forced = null;
     if (out && !node.isOutOfService()) {
-      HandOver handOver = new HandOver(node, request);
+      HandOver handOver = new HandOver(node, delay, request);
       try {
         successor = handOver.await(reply);
       } catch (LogUnavailableException e) {

@@ -42,6 +42,10 @@ public final class Overview {
       Set.of(
           "certificate-expires",
           "configuration-differs",
+          "data-away",
+          "data-differ",
+          "data-not-started",
+          "data-port",
           "deaf-leads",
           "disk-full",
           "disk-low",

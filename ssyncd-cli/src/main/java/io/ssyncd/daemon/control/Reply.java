@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
 
@@ -26,6 +27,14 @@ public interface Reply {
 
   /** Sends one of many items, such as a session. */
   void item(JsonNode item) throws IOException;
+
+  /**
+   * Says at once how far it is; also when nothing is new, for a client counts on hearing something.
+   */
+  default void step(String text) throws IOException {
+    item(JsonNodeFactory.instance.objectNode().put("step", text));
+    flush();
+  }
 
   /** Sends the items on that were collected so far. */
   void flush() throws IOException;

@@ -23,6 +23,7 @@ public enum Role {
   private static final Set<String> LOOKING =
       Set.of(
           "count",
+          "data-status",
           "diff",
           "digest",
           "files-diff",

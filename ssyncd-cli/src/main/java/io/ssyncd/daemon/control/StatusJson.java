@@ -26,6 +26,7 @@ final class StatusJson {
           "two-nodes",
           "control-open",
           "files-aside",
+          "data-aside",
           WarningCode.OTHERS_CAN_CHANGE.word(),
           WarningCode.NOT_WRITTEN.word());
 

@@ -9,6 +9,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 
@@ -19,9 +20,11 @@ final class SwitchVerb implements Verb {
       Set.of("pound-deaf", Reason.CONFIGURATION_NEWER_THAN_PROCESS.word());
 
   private final SyncNode node;
+  private final Duration delay;
 
-  SwitchVerb(SyncNode node) {
+  SwitchVerb(SyncNode node, Duration delay) {
     this.node = node;
+    this.delay = delay;
   }
 
   @Override
@@ -36,12 +39,12 @@ final class SwitchVerb implements Verb {
           if (!request.path("force").asBoolean() && !node.isOutOfService()) {
             refuseUnfit(status);
           }
-          Wish.granted(node.transfer(status.node()));
+          Wish.transferred(node.transfer(status.node()), delay, reply);
         }
       }
       case "backup" -> {
         if (leads) {
-          Wish.granted(node.transfer(null));
+          Wish.transferred(node.transfer(null), delay, reply);
         }
       }
       default -> throw new IllegalArgumentException("switch to what? master or backup");

@@ -6,6 +6,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
@@ -29,15 +30,16 @@ public final class Verbs implements Requests {
    * @param quit ends the daemon; returns at once
    */
   public Verbs(SyncNode node, Runnable quit) {
-    this(node, quit, Map.of());
+    this(node, quit, Map.of(), Duration.ZERO);
   }
 
   /**
    * The same of a daemon that tells of something else as well.
    *
    * @param more what else stands in its status, by field
+   * @param delay as {@link ServicePart#delay}
    */
-  public Verbs(SyncNode node, Runnable quit, Map<String, Supplier<JsonNode>> more) {
+  public Verbs(SyncNode node, Runnable quit, Map<String, Supplier<JsonNode>> more, Duration delay) {
     add(new StatusVerbs(node, more).all());
     add(new MemberVerbs(node).all());
     add(new TableVerbs(node).all());
@@ -49,12 +51,12 @@ public final class Verbs implements Requests {
     add(Map.of("digest", new DigestVerb(node)));
     add(Map.of("diff", new DiffVerb(node)));
     add(new SnapshotVerbs(node).all());
-    add(Map.of("switch", new SwitchVerb(node)));
+    add(Map.of("switch", new SwitchVerb(node, delay)));
     add(new FindVerb(node).all());
     add(Map.of("top", new TopVerb(node)));
-    add(Map.of("drain", new DrainVerb(node, quit)));
-    add(Map.of("maintenance", new MaintenanceVerb(node)));
-    add(Map.of("quit", new QuitVerb(quit)));
+    add(Map.of("drain", new DrainVerb(node, delay, quit)));
+    add(Map.of("maintenance", new MaintenanceVerb(node, delay)));
+    add(Map.of("quit", new QuitVerb(delay, quit)));
     add(Map.of("ping", new PingVerb()));
   }
 

@@ -3,7 +3,9 @@ package io.ssyncd.daemon.control;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -23,11 +25,34 @@ public final class Wish {
    */
   public static <T> T granted(CompletableFuture<T> wish)
       throws InterruptedException, UnknownFarmException, LogUnavailableException {
+    return awaited(wish, 0);
+  }
+
+  /**
+   * The same of a change of leader, which may take longer; the client hears of it meanwhile.
+   *
+   * @param delay as {@link ServicePart#delay}
+   * @throws IOException if the client is gone
+   */
+  static void transferred(CompletableFuture<Void> transfer, Duration delay, Reply reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    CountDownLatch over = new CountDownLatch(1);
+    var unused = transfer.whenComplete((done, failure) -> over.countDown());
+    for (long left = delay.toSeconds(); left > 0 && !over.await(1, TimeUnit.SECONDS); left--) {
+      reply.step("waiting for the next leader to have the data");
+    }
+    awaited(transfer, delay.toSeconds());
+  }
+
+  private static <T> T awaited(CompletableFuture<T> wish, long waitedSeconds)
+      throws InterruptedException, UnknownFarmException, LogUnavailableException {
     try {
       return wish.get(COMMIT_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
-          "no answer of the cluster within " + COMMIT_SECONDS + " s; it may still be done later",
+          "no answer of the cluster within "
+              + (waitedSeconds + COMMIT_SECONDS)
+              + " s; it may still be done later",
           e);
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();

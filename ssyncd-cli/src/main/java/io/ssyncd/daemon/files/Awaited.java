@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.control.Reply;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
@@ -34,9 +33,7 @@ final class Awaited {
       try {
         return wish.get(LOOK_MS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException notYet) {
-        // Also when nothing is new: a client counts on hearing something.
-        reply.item(JsonNodeFactory.instance.objectNode().put("step", step.get()));
-        reply.flush();
+        reply.step(step.get());
       } catch (ExecutionException e) {
         throw known(e.getCause() == null ? e : e.getCause());
       }

@@ -2,13 +2,12 @@ package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.ServicePart;
 import io.ssyncd.daemon.control.Verb;
 import io.ssyncd.daemon.metrics.SetsCollector;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.node.ClusterService;
-import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -17,7 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** The file sets of a daemon, as its operators see them. */
-public final class FilesPart implements StatusPart, AutoCloseable {
+public final class FilesPart implements ServicePart {
   private final FileSets sets;
   private final Sandbox sandbox = Sandbox.here();
 
@@ -43,7 +42,7 @@ public final class FilesPart implements StatusPart, AutoCloseable {
                         "the configuration has a section files, which this build cannot keep")));
   }
 
-  /** By their names on the control socket. */
+  @Override
   public Map<String, Verb> verbs() {
     Map<String, Verb> all = new TreeMap<>(new PublishVerbs(sets).all());
     all.put("files-status", new StatusVerb(sets));
@@ -52,12 +51,17 @@ public final class FilesPart implements StatusPart, AutoCloseable {
     return all;
   }
 
-  /** For Prometheus. */
+  @Override
   public MultiCollector collector() {
     return new SetsCollector(sets);
   }
 
-  /** How each set stands, in a line each; fit for everybody who sees the status page. */
+  @Override
+  public String field() {
+    return "files";
+  }
+
+  @Override
   public JsonNode overview() {
     return SetsJson.overview(sets.status());
   }
@@ -93,11 +97,6 @@ public final class FilesPart implements StatusPart, AutoCloseable {
     List<Warning> all = new ArrayList<>(sets.warnings());
     sets.status().forEach(each -> sandbox.objection(each.set()).ifPresent(all::add));
     return all;
-  }
-
-  @Override
-  public List<NodeStatus.QueueStatus> queues() {
-    return List.of();
   }
 
   @Override

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.daemon.data.NoData;
 import io.ssyncd.daemon.files.NoSets;
 import io.ssyncd.daemon.legacy.Legacy;
 import io.ssyncd.daemon.settings.Settings;
@@ -83,6 +84,7 @@ class AccessTest {
     verbs = new Verbs(node, () -> {});
     verbs.add(new Legacy(settings, node).verbs());
     verbs.add(NoSets.verbs());
+    verbs.add(NoData.verbs());
     // The daemon's own, which has the configuration file.
     verbs.add(Map.of("reload", (request, reply) -> reply.result(Exit.OK, request)));
     sockets = new ControlSockets(settings.control(), verbs);

@@ -89,6 +89,14 @@ class OverviewTest {
     assertThat(overview.toString()).doesNotContain("/srv/", "0666");
   }
 
+  @Test
+  void dataThatIsSetAsideDoesNotDegrade() {
+    assertThat(StatusJson.exit(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
+        .isEqualTo(Exit.OK);
+    assertThat(StatusJson.exit(status(new TreeMap<>(), new Warning("data-behind", "lb2"))))
+        .isEqualTo(Exit.DEGRADED);
+  }
+
   /** Texts are made in many places: of each kind only what stands before a quotation is told. */
   @Test
   void noWarningQuotesAClient() throws IOException {

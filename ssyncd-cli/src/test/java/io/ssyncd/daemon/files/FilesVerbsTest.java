@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.Access;
 import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.Heard;
 import io.ssyncd.daemon.control.NotPermittedException;
 import io.ssyncd.daemon.control.Role;
 import io.ssyncd.files.FileSet;

@@ -1,21 +1,23 @@
-package io.ssyncd.daemon.files;
+package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.ssyncd.daemon.control.Access;
-import io.ssyncd.daemon.control.Reply;
 import java.util.ArrayList;
 import java.util.List;
 
 /** What somebody was answered. */
-class Heard implements Reply {
+public class Heard implements Reply {
   private final Access access;
-  final List<JsonNode> items = new ArrayList<>();
-  JsonNode result = MissingNode.getInstance();
-  String error = "";
-  int exit = -1;
+  public final List<JsonNode> items = new ArrayList<>();
+  public JsonNode result = MissingNode.getInstance();
+  public String error = "";
+  public int exit = -1;
 
-  Heard(Access access) {
+  public Heard() {
+    this(Access.NOBODY);
+  }
+
+  public Heard(Access access) {
     this.access = access;
   }
 

@@ -1,0 +1,30 @@
+package io.ssyncd.daemon.data;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.Reply;
+import io.ssyncd.daemon.control.Verb;
+import java.io.IOException;
+import java.util.Map;
+
+/** Answers who asks for datasets where there are none. */
+public final class NoData implements Verb {
+  /** In the place of all. */
+  public static Map<String, Verb> verbs() {
+    Verb none = new NoData();
+    return Map.of(
+        "data-status", none,
+        "data-start", none,
+        "data-snapshot", none,
+        "data-pull", none,
+        "data-drop", none);
+  }
+
+  @Override
+  public void answer(ObjectNode request, Reply reply) throws IOException {
+    reply.error(
+        Exit.CONFIGURATION,
+        "this daemon keeps no datasets: declare one in its configuration, ssyncd.data.sets.NAME"
+            + " { zfs = ..., copies = ... }, on all members, and restart them in turn");
+  }
+}
