@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,10 +17,12 @@ final class DaemonEnd {
   /**
    * Waits until the process has ended, or for 15 s: scripts start the next one at once.
    *
-   * @param pid 0 if it is not known
+   * @param answer may name the process, and how much longer it can take
    */
-  static void await(long pid) {
-    long until = System.nanoTime() + MOST.toNanos();
+  static void await(JsonNode answer) {
+    long pid = answer.path("pid").asLong();
+    long until =
+        System.nanoTime() + MOST.plusSeconds(answer.path("delaySeconds").asLong()).toNanos();
     try {
       while (pid > 0 && runs(pid) && System.nanoTime() - until < 0) {
         Thread.sleep(POLL.toMillis());

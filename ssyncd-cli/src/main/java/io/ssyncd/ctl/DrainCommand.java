@@ -52,7 +52,7 @@ final class DrainCommand implements Callable<Integer> {
     try (Progress progress = tool.progress("draining")) {
       answer = tool.ask(request, item -> progress.at(item.path("step").asText()));
     }
-    DaemonEnd.await(answer.result().path("pid").asLong());
+    DaemonEnd.await(answer.result());
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (answer.result().hasNonNull("successor")) {

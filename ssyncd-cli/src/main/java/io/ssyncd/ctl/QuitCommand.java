@@ -11,7 +11,7 @@ import picocli.CommandLine.ParentCommand;
     name = "quit",
     description = {
       "Ends the daemon; a leader hands leadership on first.",
-      "Returns once the process has ended, or after 15 s."
+      "Returns once the process has ended, or after 15 s; with datasets 135 s."
     },
     footer = {
       "",
@@ -25,7 +25,7 @@ final class QuitCommand implements Callable<Integer> {
   public Integer call() throws ControlException {
     Main tool = Objects.requireNonNull(main);
     Answer answer = tool.ask(Main.request("quit"));
-    DaemonEnd.await(answer.result().path("pid").asLong());
+    DaemonEnd.await(answer.result());
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     }

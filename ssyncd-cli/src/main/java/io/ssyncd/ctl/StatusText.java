@@ -47,6 +47,7 @@ final class StatusText {
     if (!status.path("files").isEmpty()) {
       fact("Files   ", Verdicts.files(status, Columns::name));
     }
+    status.path("data").forEach(set -> fact("Data    ", DataText.brief(set)));
     if (!status.path("awaited").isEmpty()) {
       fact("Upgrade ", Verdicts.upgrade(status, Columns::name));
     }

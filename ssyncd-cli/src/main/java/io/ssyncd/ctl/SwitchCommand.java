@@ -70,10 +70,11 @@ final class SwitchCommand implements Callable<Integer> {
       tool.err().println("ssyncdctl: address and port are not needed any more: ignored");
     }
     Answer answer =
-        tool.ask(
+        tool.askForSteps(
             Main.request("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
-                .put("force", force));
+                .put("force", force),
+            "switching");
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     }

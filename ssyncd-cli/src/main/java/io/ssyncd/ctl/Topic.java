@@ -35,6 +35,7 @@ enum Topic {
       DrainCommand.class,
       QuitCommand.class),
   FILES("Keep files equal on all members", FilesCommand.class),
+  DATA("Keep a copy of datasets on every balancer", DataCommand.class),
   COLLECT("Say what is collected", StartCommand.class, StopCommand.class),
   FORGET("Forget records", ClearCommand.class, PurgeCommand.class),
   CHANGE("Change the cluster", MemberCommand.class),

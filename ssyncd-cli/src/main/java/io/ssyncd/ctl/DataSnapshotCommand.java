@@ -1,0 +1,36 @@
+package io.ssyncd.ctl;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code data snapshot}. */
+@Command(
+    name = "snapshot",
+    description = "Has the leader take a generation now, if the set has changed.",
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl data snapshot www        on any balancer",
+      "",
+      "Exit codes: 0 taken, or unchanged, 65 refused, 75 not now; the text says why."
+    })
+final class DataSnapshotCommand implements Callable<Integer> {
+  @ParentCommand private @Nullable DataCommand parent;
+
+  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  private String set = "";
+
+  @Override
+  public Integer call() throws ControlException {
+    Main tool = Objects.requireNonNull(parent).main();
+    ObjectNode request = Main.request("data-snapshot").put("set", set);
+    return tool.print(
+        tool.askForSteps(request, "taking a snapshot of " + set),
+        end -> DataText.reached(end, "the newest generation is"));
+  }
+}

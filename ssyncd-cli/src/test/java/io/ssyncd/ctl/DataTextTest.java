@@ -1,0 +1,58 @@
+package io.ssyncd.ctl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+/** Datasets as people read them. */
+class DataTextTest {
+  private static final String SETS =
+      """
+      [{"name": "www", "live": "lb1", "serving": true, "origin": "live from 3-9, 40 s old",
+        "generations": [{"name": "7-812", "at": "2026-01-01T12:04:10.5Z"}], "aside": ["www.lost-3"],
+        "copies": [
+          {"member": "lb2", "reachable": true, "state": "same", "holds": "7-812", "ageSeconds": 4},
+          {"member": "lb3", "state": "behind", "holds": "3-9", "ageSeconds": 518400, "bytesBehind": 512},
+          {"member": "lb4", "reachable": true, "state": "none", "holds": null, "ageSeconds": null}]},
+       {"name": "old", "live": "lb3", "serving": false},
+       {"name": "new", "live": null}]
+      """;
+
+  @Test
+  void dataStatusHasARowForEachCopy() throws IOException {
+    assertThat(DataText.status(JsonText.read("{\"sets\": " + SETS + "}")))
+        .isEqualTo(
+            """
+            www: live on lb1, 7-812 of 2026-01-01T12:04:10Z
+              live from 3-9, 40 s old
+
+            MEMBER             UP  COPY     HOLDS                        AGE  BYTES BEHIND
+            lb2                yes same     7-812                        4 s             0
+            lb3                NO  behind   3-9                      6 d 0 h           512
+            lb4                yes none     -                              -             0
+            ! set aside on this host: www.lost-3
+
+            old: NOT LIVE, last on lb3
+
+            new: NOT STARTED. On the member that holds the data, as leader:
+              ssyncdctl data start new
+            """);
+  }
+
+  @Test
+  void statusHasTheAgeOfEachCopy() throws IOException {
+    assertThat(StatusText.of(JsonText.read("{\"data\": " + SETS + "}"), Instant.EPOCH, 10))
+        .containsIgnoringWhitespaces(
+            "Data www: live on lb1; lb2 same, 4 s old; lb3 behind, 6 d 0 h old, away;",
+            "lb4 has no copy",
+            "Data new: NOT STARTED");
+  }
+
+  @Test
+  void aDryRunSaysThatItIsOne() throws IOException {
+    assertThat(DataText.dropped(JsonText.read("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}")))
+        .isEqualTo("would destroy t/c/x\n");
+  }
+}
