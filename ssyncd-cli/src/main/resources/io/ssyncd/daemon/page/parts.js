@@ -195,6 +195,20 @@ function files() {
     "There are no sets.");
 }
 
+// Each dataset, and below it its copies.
+function datasets() {
+  const sets = status.data ?? [];
+  at("copied").hidden = sets.length === 0;
+  const bad = text => ["b", { class: "bad" }, text];
+  const where = set => set.live === null ? "not started" : set.serving ? `live on ${set.live}` : bad(`not live, last on ${set.live}`);
+  const state = copy => !copy.reachable ? bad("does not answer") : copy.state === "none" ? bad("no copy") : copy.state;
+  const age = ({ ageSeconds }) => ageSeconds === null ? "–" : ageSeconds < 60 ? `${ageSeconds} s` : lasting(1000 * ageSeconds);
+  table("datasets", [["Set and copies"], ["State"], ["Generation", "number wide"], ["Age", "number"]],
+    sets.flatMap(set => [["", set.name, where(set), set.generation ?? "–", "–"],
+      ...(set.live === null ? [] : set.copies).map(copy => ["service", copy.member, state(copy), copy.holds ?? "–", age(copy)])]),
+    "There are no datasets.");
+}
+
 function failovers() {
   const all = status.failovers;
   const open = opened.get("failovers") ?? false;
@@ -253,5 +267,5 @@ function feeds() {
 function show() {
   head();
   at("rest").hidden = status === null;
-  if (status && !silent) [answers, warnings, sessions, files, failovers, members, feeds].forEach(part => part());
+  if (status && !silent) [answers, warnings, sessions, files, datasets, failovers, members, feeds].forEach(part => part());
 }
