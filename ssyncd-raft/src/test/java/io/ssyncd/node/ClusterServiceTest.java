@@ -33,6 +33,19 @@ class ClusterServiceTest {
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private volatile ClusterLink link;
     private volatile long epoch;
+    private final CompletableFuture<Void> heirReady = new CompletableFuture<>();
+    private volatile String heir = "";
+
+    @Override
+    public long lag(String member) {
+      return member.equals("b") ? 1 : 0;
+    }
+
+    @Override
+    public CompletionStage<Void> beforeTransfer(String to) {
+      heir = to;
+      return heirReady;
+    }
 
     @Override
     public int code() {
@@ -114,6 +127,29 @@ class ClusterServiceTest {
     assertThat(cluster.node("a").compareDigests())
         .succeedsWithin(PATIENCE)
         .satisfies(report -> assertThat(report.equal()).isTrue());
+  }
+
+  @Test
+  void theHeirIsWhoLagsLeastAndTheServiceCanRefuseIt() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new Sum()));
+    cluster.startAll();
+    sums.values().forEach(sum -> sum.ready.complete(null));
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.INGESTING);
+
+    await()
+        .atMost(PATIENCE)
+        .until(() -> !cluster.node("a").transfer(null).isDone() && sums.get("a").heir.equals("c"));
+
+    assertThat(sums.get("a").link.leads()).isTrue();
+    CompletableFuture<Void> handed = cluster.node("a").transfer("c");
+    sums.get("a").heirReady.completeExceptionally(new IOException("its copy is old"));
+    assertThat(handed)
+        .failsWithin(PATIENCE)
+        .withThrowableThat()
+        .withMessageContaining("its copy is old");
+    assertThat(sums.get("a").link.leads()).isTrue();
   }
 
   @Test

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -24,6 +25,7 @@ class Program {
   private static final Logger log = LoggerFactory.getLogger(Program.class);
   private static final int MOST_OUTPUT = 128 << 20;
   private static final int MOST_COMPLAINT = 600;
+  private static final int BUSY_TRIES = 6;
 
   /** A command that moves no stream and takes longer is killed. */
   private static final long MOST_MINUTES = 10;
@@ -59,8 +61,21 @@ class Program {
     return run(List.of(arguments));
   }
 
-  /** The lines that it printed. */
+  /** The lines that it printed. ZFS lets go of a dataset a moment after an unmount or a stream. */
   List<String> run(List<String> arguments) throws IOException {
+    for (int tries = 1; ; tries++) {
+      try {
+        return runOnce(arguments);
+      } catch (DataException e) {
+        if (tries == BUSY_TRIES || !String.valueOf(e.getMessage()).contains("dataset is busy")) {
+          throw e;
+        }
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100L * tries));
+      }
+    }
+  }
+
+  private List<String> runOnce(List<String> arguments) throws IOException {
     try (Run run = new Run(arguments)) {
       var unused =
           run.process

@@ -1,0 +1,132 @@
+package io.ssyncd.data.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.data.DataConfig;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Retention;
+import io.ssyncd.data.Snapshot;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class CatalogueTest {
+  private static final long MINUTE = 60_000;
+  private static final int DAY = 24 * 60;
+  private static final Retention NEWEST = new Retention(0, 0, 0, 0);
+  private static final Catalogue STARTED =
+      new Catalogue(7, "a", "id", "", List.of(at(1)), new TreeMap<>());
+
+  /** The generation of that minute. */
+  private static Generation at(long minute) {
+    return new Generation(
+        new Snapshot(new GenerationName(7, minute), "id" + minute, 0),
+        minute * MINUTE,
+        minute * MINUTE,
+        minute);
+  }
+
+  /** A generation each minute, while b is away. */
+  private static Catalogue after(
+      int minutes, Catalogue from, Retention keep, Retention keepCopies) {
+    DataConfig config =
+        new DataConfig(
+            1, Duration.ofMinutes(1), keep, keepCopies, Duration.ofDays(1), 0, 0, 1, List.of());
+    Catalogue now = from;
+    for (int minute = 2; minute <= minutes; minute++) {
+      now =
+          now.with(at(minute))
+              .retained(
+                  config,
+                  List.of(new ClusterLink.Member("b", false, false, false, false)),
+                  minute * MINUTE);
+    }
+    return now;
+  }
+
+  @Test
+  void theNewestOfEachPeriodIsKeptForTheLiveSetOrTheCopies() {
+    Retention keep = new Retention(0, 2, 0, 0);
+    Catalogue later = after(2 * DAY + 70, STARTED, keep, new Retention(0, 0, 2, 2));
+
+    assertThat(later.generations())
+        .containsExactly(at(2 * DAY - 1), at(2 * DAY + 59), at(2 * DAY + 69), at(2 * DAY + 70));
+    assertThat(keep.select(later.generations()))
+        .containsOnly(at(2 * DAY + 69).name(), at(2 * DAY + 70).name());
+  }
+
+  @Test
+  void aClockThatJumpsAYearCostsOneGeneration() {
+    assertThat(new Retention(0, 3, 0, 0).select(List.of(at(1), at(2), at(3), at(365 * DAY))))
+        .hasSize(3)
+        .doesNotContain(at(1).name());
+  }
+
+  @Test
+  void theBaseOfAMemberThatIsAwayIsKeptForSoLongAndItsAgeForEver() {
+    Catalogue held = STARTED.reported("b", at(1), null, MINUTE);
+
+    assertThat(after(DAY, held, new Retention(0, 64, 0, 0), NEWEST).generations())
+        .hasSize(64)
+        .contains(at(1));
+    Catalogue late = after(DAY + 2, held, NEWEST, NEWEST);
+    assertThat(late.generations()).containsExactly(at(DAY + 2));
+    assertThat(late.heldBy("b")).isEqualTo(at(1));
+  }
+
+  @Test
+  void whatTravelsIsKept() {
+    assertThat(after(9, STARTED.reported("b", null, at(1), MINUTE), NEWEST, NEWEST).generations())
+        .containsExactly(at(1), at(9));
+  }
+
+  @Test
+  void aCopyOfUnchangedDataDoesNotAge() {
+    Generation still = new Generation(at(1).snapshot(), MINUTE, 9 * MINUTE, 1);
+
+    assertThat(STARTED.reported("b", at(1), null, MINUTE).with(still).heldBy("b")).isEqualTo(still);
+  }
+
+  @Test
+  void whatAFailoverLeavesBehindIsOffTheLineAndNamed() {
+    Catalogue before =
+        STARTED.with(at(2)).reported("b", at(1), at(2), 0).reported("c", at(2), null, 0);
+
+    Catalogue next = before.takenOver(8, "b", "other", at(1), 2 * MINUTE);
+
+    assertThat(next.origin()).isEqualTo("live from 7-1, 60 s old; 7-2 was on a, c alone");
+    assertThat(next.line()).containsOnly(at(1));
+    assertThat(next.copies()).containsOnlyKeys("a", "c");
+    assertThat(next.copies().values()).allMatch(Catalogue.Copy::diverged);
+  }
+
+  @Test
+  void anEntryCountsOnceAndInTheNewestEpochAlone() throws IOException {
+    CatalogueTable table = new CatalogueTable();
+    Catalogue next = STARTED.with(at(2)).reported("b", at(1), at(2), 5);
+    byte[] first = CatalogueTable.entry("www", null, STARTED);
+    byte[] second = CatalogueTable.entry("www", STARTED, next);
+
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.DUPLICATE);
+    assertThat(table.apply(second, 8)).isEqualTo(Outcome.STALE_EPOCH);
+    assertThat(table.apply(Arrays.copyOf(second, 40), 7)).isEqualTo(Outcome.MALFORMED);
+    assertThat(table.apply(second, 7)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(first, 7)).isEqualTo(Outcome.CONFLICT);
+    assertThatThrownBy(() -> table.apply(new byte[] {2}, 7))
+        .isInstanceOf(UnsupportedEntryException.class);
+
+    CatalogueTable restored = new CatalogueTable();
+    restored.restore(table.snapshot());
+    assertThat(restored.of("www")).isEqualTo(next);
+    assertThat(restored.digest()).isEqualTo(table.digest());
+  }
+}

@@ -1,0 +1,195 @@
+package io.ssyncd.data.disk;
+
+import static io.ssyncd.data.disk.TestDisk.EPOCH;
+import static io.ssyncd.data.disk.TestDisk.generation;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.Snapshot;
+import io.ssyncd.testkit.DataHost;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What both drivers owe. Each test begins with a set that is live on a, and a copy of it on b. */
+@Tag("long")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+abstract class DriverContract {
+  static final int LARGE = 1_000_000;
+
+  private final Dataset.FileSystem kind;
+  private final List<DataHost> hosts = new ArrayList<>();
+  private int sets;
+  TestDisk a;
+  TestDisk b;
+  Snapshot first;
+
+  DriverContract(Dataset.FileSystem kind) {
+    this.kind = kind;
+  }
+
+  @BeforeAll
+  void mount(@TempDir Path dir) {
+    assumeTrue(DataHost.missing().isEmpty(), () -> DataHost.missing().orElseThrow());
+    for (String name : List.of("a", "b")) {
+      hosts.add(
+          kind == Dataset.FileSystem.ZFS
+              ? DataHost.zfs(dir.resolve(name))
+              : DataHost.btrfs(dir.resolve(name)));
+    }
+  }
+
+  @AfterAll
+  void unmount() {
+    hosts.forEach(DataHost::close);
+  }
+
+  @BeforeEach
+  void copy() throws IOException {
+    sets++;
+    a = new TestDisk(hosts.get(0), kind, "s" + sets);
+    b = new TestDisk(hosts.get(1), kind, "s" + sets);
+    a.create();
+    a.write("large", "x".repeat(LARGE));
+    a.write("text", "one");
+    first = a.snapshot(1);
+    b.pull(a, 1);
+  }
+
+  @Test
+  void aCopyFollowsByDifferenceAndGoesLive() throws IOException {
+    assertThat(b.pulled).hasValueGreaterThan(LARGE);
+    a.write("text", "two");
+    Snapshot second = a.snapshot(2);
+
+    int kills =
+        b.killedAfterEachCommand(
+            () -> {
+              assertThat(b.driver.snapshots()).contains(first);
+              b.pull(a, 2);
+            });
+
+    assertThat(b.driver.snapshots()).as("after %d kills", kills).containsExactly(first, second);
+    assertThat(b.pulled).hasValueLessThan(LARGE / 10);
+    assertThat(b.file("text")).doesNotExist();
+    b.driver.prune(Set.of(first.name()), Set.of());
+    b.goLive(2);
+    assertThat(b.driver.snapshots()).containsExactly(second);
+    assertThat(b.file("text")).hasContent("two");
+  }
+
+  @Test
+  void goingLiveAndDownIsNoChangeButADeletionIs() throws IOException {
+    b.goLive(1);
+    b.driver.takeDown(EPOCH);
+    assertThat(b.driver.snapshot(generation(2), generation(1))).isZero();
+
+    Files.delete(a.file("text"));
+    assertThat(a.driver.mayHaveChanged(generation(1))).isTrue();
+    assertThat(a.driver.snapshot(generation(2), generation(1))).isBetween(1L, LARGE / 10L);
+    a.write("more", "y".repeat(LARGE));
+    assertThat(a.driver.snapshot(generation(3), generation(2))).isBetween((long) LARGE, 2L * LARGE);
+  }
+
+  @Test
+  void whenBothWereWrittenBothAreKeptAndTheWayBackIsADifference() throws IOException {
+    a.write("text", "only on a");
+    b.goLive(1);
+    b.write("text", "of b");
+    Snapshot third = b.snapshot(3);
+    a.driver.takeDown(EPOCH);
+    Snapshot lost = a.snapshot(2);
+    a.driver.shelve(EPOCH);
+
+    a.killedAfterEachCommand(
+        () -> {
+          assertThat(a.driver.snapshots()).contains(first);
+          if (a.driver.snapshots().contains(lost)) {
+            a.driver.rewind(generation(1), EPOCH);
+          }
+        });
+    a.pull(b, 3);
+
+    assertThat(a.pulled).hasValueLessThan(LARGE / 10);
+    a.driver.prune(Set.of(generation(1)), Set.of());
+    a.goLive(3);
+    assertThat(a.file("text")).hasContent("of b");
+    String aside = a.set.name() + ".lost-7";
+    assertThat(a.driver.drop(aside, true)).hasSize(1);
+    assertThat(a.driver.facts().aside()).containsExactly(aside);
+    assertThat(a.inCopies(aside, "text")).hasContent("only on a");
+    a.driver.drop(aside, false);
+    assertThat(a.driver.facts().aside()).isEmpty();
+    assertThat(a.driver.snapshots()).contains(third);
+  }
+
+  @Test
+  void halfAStreamIsNoGeneration() throws IOException {
+    a.write("large", "y".repeat(LARGE));
+    a.snapshot(2);
+
+    assertThatThrownBy(() -> b.pull(a, 2, any -> true)).hasMessageContaining("broke");
+
+    assertThat(b.driver.snapshots()).containsExactly(first);
+  }
+
+  @Test
+  void withoutACommonSnapshotTheNewCopyComesBesideTheOld() throws IOException {
+    a.write("text", "two");
+    Snapshot second = a.snapshot(2);
+    a.driver.prune(Set.of(generation(1)), Set.of());
+
+    assertThat(
+            b.killedAfterEachCommand(
+                () -> {
+                  assertThat(b.driver.snapshots()).containsAnyOf(first, second);
+                  b.pull(a, 2);
+                }))
+        .isPositive();
+
+    b.goLive(2);
+    assertThat(b.file("text")).hasContent("two");
+    String old = b.set.name() + (kind == Dataset.FileSystem.ZFS ? ".lost-7" : "@ssyncd-7-1");
+    assertThat(b.inCopies(old, "text")).hasContent("one");
+  }
+
+  @Test
+  void aStrangerAtTheLivePlaceIsSetAside() throws IOException {
+    b.create();
+    b.write("text", "a stranger's");
+
+    b.goLive(1);
+
+    assertThat(b.file("text")).hasContent("one");
+    assertThat(b.inCopies(b.set.name() + ".lost-7", "text")).hasContent("a stranger's");
+  }
+
+  @Test
+  void aSetInUseStaysWhereItIs() throws IOException {
+    try (OutputStream open = Files.newOutputStream(a.file("log"))) {
+      assertThatThrownBy(() -> a.driver.takeDown(EPOCH))
+          .isInstanceOfSatisfying(
+              DataException.class,
+              e ->
+                  assertThat(DataException.reasonOf(e))
+                      .as("%s", e)
+                      .isEqualTo(DataException.Reason.BUSY));
+      open.write('x');
+    }
+    assertThat(a.file("log")).hasContent("x");
+  }
+}

@@ -1,0 +1,187 @@
+package io.ssyncd.data.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Offer;
+import io.ssyncd.data.Snapshot;
+import io.ssyncd.testkit.DataHost;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * A set on a real file system, with a driver that can be killed after each change that it makes.
+ */
+final class TestDisk {
+  static final long EPOCH = 7;
+  private static final Pattern LOOKING =
+      Pattern.compile("(get|list|send|subvolume (show|list)) .*");
+
+  final DataHost host;
+  final Dataset set;
+  final AtomicLong pulled = new AtomicLong();
+  DataDriver driver;
+  private final Set<List<String>> survived = new HashSet<>();
+  private boolean mortal;
+  private boolean dead;
+
+  interface Step {
+    void run() throws IOException;
+  }
+
+  private static final class Killed extends IOException {
+    private static final long serialVersionUID = 1;
+  }
+
+  TestDisk(DataHost host, Dataset.FileSystem kind, String name) throws IOException {
+    this.host = host;
+    Path top = host.seen(host.mount());
+    if (kind == Dataset.FileSystem.ZFS) {
+      set = new Dataset(name, kind, "tank/" + name, "tank/copies");
+    } else {
+      host.run("mkdir", "-p", host.mount() + "/copies").ok();
+      set = new Dataset(name, kind, top + "/" + name, top + "/copies");
+    }
+    driver = open();
+    driver.recover(EPOCH);
+  }
+
+  static GenerationName generation(int number) {
+    return new GenerationName(EPOCH, number);
+  }
+
+  private boolean isZfs() {
+    return set.fileSystem() == Dataset.FileSystem.ZFS;
+  }
+
+  private DataDriver open() {
+    Program program =
+        new Program(
+            Stream.concat(host.before().stream(), Stream.of(isZfs() ? "zfs" : "btrfs")).toList()) {
+          @Override
+          synchronized Process start(List<String> arguments) throws IOException {
+            if (dead) {
+              throw new Killed();
+            }
+            dead =
+                mortal
+                    && !LOOKING.matcher(String.join(" ", arguments)).matches()
+                    && survived.add(arguments);
+            return super.start(arguments);
+          }
+        };
+    return isZfs() ? new ZfsDriver(set, program) : new BtrfsDriver(set, program);
+  }
+
+  /** Repeats a step, after a recovery, until it is no longer killed; returns how often it was. */
+  int killedAfterEachCommand(Step step) throws IOException {
+    mortal = true;
+    for (int kills = 0; ; kills++) {
+      dead = false;
+      driver = open();
+      try {
+        driver.recover(EPOCH);
+        step.run();
+        mortal = false;
+        dead = false;
+        return kills;
+      } catch (Killed e) {
+        assertThat(kills).isLessThan(100);
+      }
+    }
+  }
+
+  void create() {
+    if (isZfs()) {
+      zfs("create", set.live());
+    } else {
+      host.run("btrfs", "subvolume", "create", set.live()).ok();
+    }
+  }
+
+  String zfs(String... words) {
+    return host.run(Stream.concat(Stream.of("zfs"), Stream.of(words)).toArray(String[]::new))
+        .ok()
+        .out()
+        .strip();
+  }
+
+  Path file(String path) {
+    return host.seen(host.mount()).resolve(set.name()).resolve(path);
+  }
+
+  /** A file of something in {@code copies}, as an operator gets at it. */
+  Path inCopies(String name, String path) {
+    if (!isZfs()) {
+      return Path.of(set.copies(), name, path);
+    }
+    Path at = host.mount().resolve("look-" + name);
+    zfs("set", "mountpoint=" + at, set.copies() + "/" + name);
+    zfs("mount", set.copies() + "/" + name);
+    return host.seen(at).resolve(path);
+  }
+
+  void write(String path, String text) throws IOException {
+    Files.writeString(file(path), text);
+  }
+
+  Snapshot snapshot(int number) throws IOException {
+    driver.snapshot(generation(number), null);
+    List<Snapshot> all = driver.snapshots();
+    return all.get(all.size() - 1);
+  }
+
+  void pull(TestDisk from, int number) throws IOException {
+    pull(from, number, request -> false);
+  }
+
+  /** With a connection that breaks in the middle of some streams. */
+  void pull(TestDisk from, int number, Predicate<Offer.Request> breaks) throws IOException {
+    Offer offer = from.driver.offer(generation(number));
+    pulled.set(0);
+    driver.pull(
+        generation(number),
+        new Offer() {
+          @Override
+          public List<Part> parts() {
+            return offer.parts();
+          }
+
+          @Override
+          public int streams() {
+            return 2;
+          }
+
+          @Override
+          public void send(Request request, OutputStream to) throws IOException {
+            ByteArrayOutputStream stream = new ByteArrayOutputStream();
+            offer.send(request, stream);
+            pulled.addAndGet(stream.size());
+            if (breaks.test(request)) {
+              to.write(stream.toByteArray(), 0, stream.size() / 2);
+              throw new IOException("the connection broke");
+            }
+            stream.writeTo(to);
+          }
+        },
+        EPOCH);
+  }
+
+  void goLive(int number) throws IOException {
+    String id = driver.prepare(generation(number), EPOCH);
+    driver.goLive(EPOCH);
+    assertThat(driver.liveId()).isEqualTo(id);
+  }
+}

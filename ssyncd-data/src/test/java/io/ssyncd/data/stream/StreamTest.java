@@ -1,0 +1,97 @@
+package io.ssyncd.data.stream;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.log.tls.Authority;
+import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.TlsFiles;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("long")
+class StreamTest {
+  private static final InetSocketAddress ANY =
+      new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+  private static final byte[] LONG = "0123456".repeat(50_000).getBytes(StandardCharsets.UTF_8);
+  private static final StreamServer.Answers ECHO = (member, question, to) -> to.write(question);
+
+  @TempDir static Path dir;
+
+  @BeforeAll
+  static void certify() throws IOException {
+    for (String ca : List.of("ours", "theirs")) {
+      Authority.create(dir.resolve(ca), "test").issue("a", 1, dir.resolve(ca));
+    }
+    // The stranger trusts us: it is for the server to refuse.
+    Files.writeString(
+        dir.resolve("theirs/ca.crt"),
+        Files.readString(dir.resolve("theirs/ca.crt"))
+            + Files.readString(dir.resolve("ours/ca.crt")));
+  }
+
+  private static MemberTls tls(String ca) {
+    return new MemberTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
+  }
+
+  private static byte[] ask(StreamServer server, String expected, String ca) throws IOException {
+    try (StreamClient client =
+        new StreamClient(
+            expected, ANY, new InetSocketAddress(ANY.getAddress(), server.port()), tls(ca))) {
+      return client.ask(new byte[] {1});
+    }
+  }
+
+  @Test
+  void anAnswerIsWholeOrAFailure() throws IOException {
+    AtomicBoolean fails = new AtomicBoolean();
+    try (StreamServer server =
+        new StreamServer(
+            ANY,
+            tls("ours"),
+            any -> true,
+            (member, question, to) -> {
+              to.flush();
+              to.write(LONG);
+              if (fails.getAndSet(true)) {
+                throw new IOException("send ended with 1");
+              }
+            })) {
+      assertThat(ask(server, "a", "ours")).isEqualTo(LONG);
+      assertThatThrownBy(() -> ask(server, "a", "ours")).hasMessage("a: send ended with 1");
+    }
+  }
+
+  @Test
+  void bothEndsProveWhoTheyAreAndComeFromAKnownAddress() throws IOException {
+    AtomicBoolean known = new AtomicBoolean(true);
+    try (StreamServer server = new StreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
+      assertThat(ask(server, "a", "ours")).containsExactly(1);
+      assertThatThrownBy(() -> ask(server, "a", "theirs")).isInstanceOf(IOException.class);
+      assertThatThrownBy(() -> ask(server, "b", "ours")).hasMessageContaining("a answers there");
+      known.set(false);
+      assertThatThrownBy(() -> ask(server, "a", "ours")).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void anIdleHourEarnsNoMoreThanAShortBurst() {
+    Throttle throttle = new Throttle(2, 1_000);
+    long later = System.nanoTime() + TimeUnit.HOURS.toNanos(1);
+
+    assertThat(throttle.pause(50, later)).isZero();
+    assertThat(throttle.pause(1_000, later)).isEqualTo(1_000_000_000);
+    assertThat(throttle.pause(1_000, later)).isEqualTo(2_000_000_000);
+  }
+}
