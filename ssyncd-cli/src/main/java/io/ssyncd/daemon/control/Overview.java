@@ -42,7 +42,9 @@ public final class Overview {
       Set.of(
           "certificate-expires",
           "configuration-differs",
+          "data-aside",
           "data-away",
+          "data-behind",
           "data-differ",
           "data-not-started",
           "data-port",
