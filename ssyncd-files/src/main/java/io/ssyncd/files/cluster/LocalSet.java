@@ -176,6 +176,7 @@ final class LocalSet implements AutoCloseable {
           task.run();
         }
         steps.follow();
+        aside = tree.aside();
         if (looked != tree.live() || tree.isDue()) {
           look(false);
         }
@@ -219,7 +220,6 @@ final class LocalSet implements AutoCloseable {
       Manifest seen = tree.scan(all);
       shared.counters().add("scans", 1);
       shared.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
-      aside = tree.aside();
       if (all) {
         read = shared.contents().keep(name, "read", () -> seen);
         readMs = now;

@@ -44,6 +44,9 @@ final class MemberSteps {
   /** The last version that it told to be ready for. */
   private long agreed;
 
+  /** The last version that is known to be no edit of this host's live tree. */
+  private long brought;
+
   private Progress prepared = Progress.NONE;
   private Progress reloaded;
   private String behind = "";
@@ -301,6 +304,7 @@ final class MemberSteps {
     } else {
       aside = tree.switchTo(next.number(), manifest, before);
     }
+    brought = proposals.broughtIn(shared.table().of(name), next) ? next.number() : 0;
     proposals.clear();
     prepared = Progress.NONE;
     reloaded = Progress.ready(memory.reloaded());
@@ -313,12 +317,15 @@ final class MemberSteps {
   }
 
   /**
-   * What nobody remembers counts as edited here, and so does what its author published and all took
+   * What nobody remembers counts as edited here, and so does what its author edited and all took
    * back: it is put aside, not lost.
    */
   private @Nullable Manifest before(long live) {
     SetVersion last = shared.table().of(name).of(live);
-    if (last != null && last.state() == State.BACK && last.author().equals(shared.self())) {
+    if (last != null
+        && last.state() == State.BACK
+        && last.author().equals(shared.self())
+        && live != brought) {
       return Manifest.EMPTY;
     }
     Hash its = live == 0 ? null : manifestOf(live);

@@ -2,8 +2,8 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.SetVersion;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
  * What this host's live tree was when it was proposed: the version that comes of it is there
@@ -12,7 +12,9 @@ import java.util.Set;
  */
 final class Proposals {
   private final String self;
-  private final Set<Proposal> all = new HashSet<>();
+
+  /** Of each, whether it is the live tree. */
+  private final Map<Proposal, Boolean> all = new HashMap<>();
 
   private record Proposal(long after, Hash manifest) {}
 
@@ -25,18 +27,28 @@ final class Proposals {
    * Remembers one. Those that another version has come before will be none.
    *
    * @param after the newest version before it
-   * @param live whether it is the live tree; if not, one that was like it is forgotten
+   * @param live whether it is the live tree; of two that are alike the second counts
    */
   void add(long after, Hash manifest, boolean live) {
-    all.removeIf(each -> each.after() != after);
-    Proposal next = new Proposal(after, manifest);
-    boolean unused = live ? all.add(next) : all.remove(next);
+    all.keySet().removeIf(each -> each.after() != after);
+    all.put(new Proposal(after, manifest), live);
   }
 
-  /** Whether a version came of one of them. */
+  /** Whether a version came of the live tree. */
   boolean made(Versions now, SetVersion version) {
+    return cameOf(now, version, true);
+  }
+
+  /** Whether this host made a version of another directory, or of an older version. */
+  boolean broughtIn(Versions now, SetVersion version) {
+    return cameOf(now, version, false);
+  }
+
+  private boolean cameOf(Versions now, SetVersion version, boolean live) {
     return version.author().equals(self)
-        && all.stream()
+        && all.entrySet().stream()
+            .filter(each -> each.getValue() == live)
+            .map(Map.Entry::getKey)
             .filter(each -> each.manifest().equals(version.manifest()))
             .anyMatch(each -> version.equals(now.following(each.after())));
   }

@@ -129,6 +129,33 @@ class FileSetsTest {
   }
 
   @Test
+  void whatNobodyEditedIsNotPutAsideWhenItIsTakenBack() throws Exception {
+    begin(false, "a", "b");
+    cluster.publish("a", "index", "hello");
+    SetVersion bad = cluster.publish("a", "index", "crash b");
+    cluster.awaitVersion("a");
+    cluster.awaitEqual(List.of("a", "b"));
+
+    assertThat(cluster.sets("b").restore(SET, bad.number()))
+        .succeedsWithin(PATIENCE)
+        .satisfies(again -> assertThat(again.state()).isEqualTo(State.BACK));
+
+    cluster.awaitVersion("b");
+    assertThat(cluster.host("b").aside).isEmpty();
+  }
+
+  @Test
+  void whatIsPutAsideIsSaidWithoutAScan() throws Exception {
+    begin(false, "a", "b");
+    cluster.host("b").edit("index", "its own");
+    cluster.host("b").unreadable("no scan ends");
+
+    cluster.publish("a", "index", "hello");
+
+    awaitThat("it is said", () -> warnings("b").contains("files-aside"));
+  }
+
+  @Test
   void whoAgreedAndCannotChangeItsFilesTakesItBack() throws Exception {
     begin(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
