@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,11 @@ final class Marks {
   private @Nullable Stat liveStat;
   private @Nullable Object disk;
 
+  /** Which directory was found last, and on what: mounts are read when it is another one. */
+  private Map<String, Object> directory = Map.of();
+
+  private String mounted = "";
+
   Marks(Path root, Path own, Steps steps) {
     this.root = root;
     this.liveFile = own.resolve("live");
@@ -43,9 +49,15 @@ final class Marks {
     return live;
   }
 
+  /** The device does not tell alone: a directory of the same one may be bound there. */
   private @Nullable Object disk() throws IOException {
     try {
-      return Files.getAttribute(root, "unix:dev");
+      Map<String, Object> now = Files.readAttributes(root, "unix:dev,ino");
+      if (!now.equals(directory)) {
+        mounted = now.get("dev") + " " + Mounts.above(root.toRealPath());
+        directory = now;
+      }
+      return mounted;
     } catch (NoSuchFileException e) {
       return null;
     }
@@ -85,7 +97,7 @@ final class Marks {
     return Files.exists(journalFile);
   }
 
-  /** A switch that was begun and has not ended. */
+  /** A switch that was begun and has not ended; it may lead to the version that is live. */
   Optional<Mark> journal() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
@@ -96,9 +108,6 @@ final class Marks {
       Files.deleteIfExists(liveFile);
       live = Mark.NONE;
       Files.delete(journalFile);
-    } else if (journal.get().version() == live().version()) {
-      Files.delete(journalFile); // only that was left to do
-      return Optional.empty();
     }
     return journal;
   }

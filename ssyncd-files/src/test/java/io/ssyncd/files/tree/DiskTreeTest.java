@@ -239,7 +239,6 @@ class DiskTreeTest {
     assertThat(one.read("a")).isEqualTo("1");
   }
 
-  /** {@code rsync --delete} from a place of one's own, or {@code git clean}. */
   /** It would read back as an edit of this host. */
   @Test
   void anOwnerWhomThisHostKnowsByAnotherNameIsRefused() throws Exception {
@@ -262,6 +261,24 @@ class DiskTreeTest {
         () -> one.tree().stage(7, new Manifest(List.of(numbered))));
   }
 
+  /** Else the package's old files, which lie under it, would go to all members. */
+  @Test
+  void whatIsUnderAMountOfTheSameDiskIsNoEdit() throws Exception {
+    two.write("a", "of the package");
+    String real = Files.createDirectory(dir.resolve("real")).toString();
+    String at = two.etc.toString();
+    assumeTrue(Command.run(List.of("mount", "--bind", real, at)).exit() == 0, "root mounts");
+    try {
+      two.take(7, one.write("a", "1").collect(), one);
+      assertThat(two.tree().live()).isEqualTo(7);
+    } finally {
+      Command.run(List.of("umount", "-l", at)).ok();
+    }
+
+    assertThat(two.tree().live()).isZero();
+  }
+
+  /** {@code rsync --delete} from a place of one's own, or {@code git clean}. */
   @Test
   void whoTakesAwayWhatIsSsyncdsHasEditedTheTree() throws Exception {
     two.take(7, one.write("a", "1").collect(), one);

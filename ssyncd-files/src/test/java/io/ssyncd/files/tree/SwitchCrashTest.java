@@ -1,6 +1,7 @@
 package io.ssyncd.files.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
@@ -47,6 +48,29 @@ class SwitchCrashTest {
       step++;
     }
     assertThat(step).isGreaterThan(20);
+  }
+
+  /** Else half of it would be published as an edit. */
+  @Test
+  void aWayBackToTheVersionThatIsLiveIsBroughtToItsEndToo() throws Exception {
+    try (TestHost one = new TestHost(dir)) {
+      Manifest first = one.write("a", "1").write("b", "1").collect();
+      one.tree().acknowledge(7, first);
+      one.write("a", "wrong").write("b", "wrong");
+      DiskTree tree =
+          one.open(
+              what -> {
+                if (what.equals("rename b")) {
+                  throw new Killed();
+                }
+              });
+      tree.stage(7, first);
+      assertThatThrownBy(() -> tree.switchTo(7, first, first)).isInstanceOf(Killed.class);
+
+      Manifest found = one.open(Steps.UNHEARD).scan(true);
+
+      assertThat(ManifestCodec.digest(found)).isEqualTo(ManifestCodec.digest(first));
+    }
   }
 
   /** Whether there was such a step. */
