@@ -261,12 +261,24 @@ public final class DiskTree implements LocalTree {
   @Override
   public void reload() throws IOException, RefusedException {
     if (programs.haveCheck()) {
-      Manifest now = read();
+      Manifest now = readWhole();
       if (!ManifestCodec.digest(now).equals(ManifestCodec.digest(marks.live().manifest()))) {
         checkAgain(now);
       }
     }
     programs.reload();
+  }
+
+  /** Somebody who still writes is waited for: that is no failure of the service. */
+  private Manifest readWhole() throws IOException, RefusedException {
+    try {
+      return read();
+    } catch (RefusedException e) {
+      if (e.reason() == RefusedException.Reason.BUSY) {
+        throw new IOException(e.getMessage(), e);
+      }
+      throw e;
+    }
   }
 
   // ---- what is here ----

@@ -8,6 +8,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -81,6 +82,20 @@ class CheckTest {
     two.write("a.cfg", "better");
     two.tree().reload();
     assertThat(dir.resolve("reloads")).hasContent("read");
+  }
+
+  /** A refusal would take a good version back from all members. */
+  @Test
+  void aReloadWaitsForAFileThatSomebodyWrites() throws Exception {
+    check("true");
+    two.tree().acknowledge(8, two.write("a.cfg", "new").collect());
+    try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
+      writer.write('h');
+      assertThatThrownBy(() -> two.tree().reload())
+          .isInstanceOf(IOException.class)
+          .hasMessageContaining("next.pem is still being written");
+    }
+    two.tree().reload();
   }
 
   /** Else the members differ, or it makes an edit for each edit, for ever. */
