@@ -179,15 +179,13 @@ class FilesAgreeTest {
     sets.gate(members.get(1)).open();
 
     sets.cluster.awaitThat(
-        "all have the same, and one was put aside",
-        () ->
-            members.stream().map(sets::tree).distinct().count() == 1
-                && members.stream().anyMatch(member -> member.warns("files-aside")));
+        "all have the same", () -> members.stream().map(sets::tree).distinct().count() == 1);
 
     String won = sets.text(members.get(0), "main");
     assertThat(won).isIn("of lb1", "of lb2");
     Member loser = members.get(won.equals("of lb1") ? 1 : 0);
-    assertThat(loser.warns("files-aside")).isTrue();
-    assertThat(Kept.texts(sets.files(loser), loser.data())).contains("of " + loser.name());
+    sets.awaitEverywhere("main", won);
+    assertThat(members).filteredOn(member -> member.warns("files-aside")).containsExactly(loser);
+    assertThat(sets.aside(loser)).containsExactly("of " + loser.name());
   }
 }

@@ -219,7 +219,7 @@ class FilesFaultTest {
 
     sets.awaitEverywhere("main", "together");
     assertThat(away.warns("files-aside")).isTrue();
-    assertThat(Kept.texts(sets.files(away), away.data())).contains("alone");
+    assertThat(sets.aside(away)).contains("alone");
   }
 
   @Test

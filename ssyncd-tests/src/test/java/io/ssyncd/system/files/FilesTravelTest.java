@@ -160,6 +160,8 @@ class FilesTravelTest {
   void noChangeIsLostWhenThereAreMoreThanTheKernelRemembers() throws Exception {
     Member author = members.get(1);
     Path many = Files.createDirectory(sets.files(author).resolve("many"));
+    sets.edit(author, "main", "before the flood");
+    sets.awaitEverywhere("main", "before the flood"); // so the directory is watched
     author.suspend();
     try {
       for (String text : List.of("1", "2", "3")) {

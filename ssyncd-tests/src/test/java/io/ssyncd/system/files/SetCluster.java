@@ -196,9 +196,20 @@ final class SetCluster implements AutoCloseable {
           List<Member> running = holders();
           return running.stream().allMatch(member -> text.equals(text(member, file)))
               && running.stream().map(each -> without(other, each)).distinct().count() == 1
-              && running.stream().allMatch(member -> status(member).path("equal").asBoolean());
+              && running.stream().allMatch(SetCluster::isAtRest);
         });
     return without(other, holders().get(0));
+  }
+
+  /** Files are equal before services have read them: a gate would then hold the wrong version. */
+  private static boolean isAtRest(Member member) {
+    JsonNode status = status(member);
+    return status.path("equal").asBoolean() && status.path("coming").isNull();
+  }
+
+  /** The texts of what a member has put aside. */
+  List<String> aside(Member member) throws IOException {
+    return Kept.texts(files(member).resolve(".ssyncd/aside"));
   }
 
   private SortedMap<String, String> without(String file, Member member) {
