@@ -5,9 +5,11 @@ import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.WatchStream;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /**
  * From a new session in the leader's Pound to its being in the tables of all members, at a steady
@@ -40,6 +42,11 @@ final class EventLatency {
 
   /** Measures; {@code name} is that of this run's keys, which must be new. */
   Times run(String name, int perSecond, int seconds) throws IOException {
+    return run(name, perSecond, seconds, () -> false);
+  }
+
+  /** The same until something is over, and for so many seconds at the most. */
+  Times run(String name, int perSecond, int seconds, BooleanSupplier over) throws IOException {
     Keys keys = Keys.named(name);
     String prefix = keys.prefix();
     int events = perSecond * seconds;
@@ -59,17 +66,18 @@ final class EventLatency {
     }
     long[] due = new long[events];
     long[] told = new long[events];
-    send(keys, perSecond, due, told);
+    int sent = send(keys, perSecond, due, told, over);
     cluster.awaitThat(
         "the last event everywhere",
-        () -> arrivals.stream().allMatch(arrived -> arrived.get(events - 1) != 0));
+        () -> arrivals.stream().allMatch(arrived -> arrived.get(sent - 1) != 0));
     for (WatchStream stream : streams) {
       stream.close();
     }
-    return times(due, told, arrivals);
+    return times(Arrays.copyOf(due, sent), told, arrivals);
   }
 
-  private void send(Keys keys, int perSecond, long[] due, long[] told) {
+  /** Says how many it has sent: one at least. */
+  private int send(Keys keys, int perSecond, long[] due, long[] told, BooleanSupplier over) {
     long start = System.nanoTime() + SECOND / 10;
     for (int i = 0; i < due.length; i++) {
       due[i] = start + i * SECOND / perSecond;
@@ -78,7 +86,11 @@ final class EventLatency {
       }
       leader.pound(SystemBench.FARM).command("add 0/0 " + keys.of(i) + " 0");
       told[i] = System.nanoTime();
+      if (over.getAsBoolean()) {
+        return i + 1;
+      }
     }
+    return due.length;
   }
 
   private static Times times(long[] due, long[] told, List<AtomicLongArray> arrivals) {

@@ -19,7 +19,7 @@ final class Filling {
   private static final String SET = "bench";
   private static final int FILES = 10_000;
   private static final int FILE_BYTES = 10_000;
-  private static final int RATE = 1_000;
+  private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
   private static final int SECONDS = 8;
 
   private static final Duration MOST = Duration.ofMinutes(5);
@@ -59,7 +59,8 @@ final class Filling {
           CompletableFuture.supplyAsync(() -> write(leader))
               .thenApply(Command.Result::ok)
               .thenApply(unused -> LatencyRounds.seconds(start));
-      EventLatency.Times filling = latency.run("filling", RATE, SECONDS);
+      EventLatency.Times filling =
+          latency.run("filling", RATE, (int) MOST.toSeconds(), written::isDone);
       rounds.add("fillingP50Ms", filling.toAll().ms(50));
       rounds.add("fillingP99Ms", filling.toAll().ms(99));
       rounds.add("filledS", written.join());
