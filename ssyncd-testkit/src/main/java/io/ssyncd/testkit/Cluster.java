@@ -272,7 +272,8 @@ public final class Cluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = look.get();
-          tookNanos.set(System.nanoTime() - from);
+          // A look that waited for a daemon to start must not cost the rest of the patience.
+          tookNanos.set(Math.min(System.nanoTime() - from, PATIENCE.toNanos() / 30));
           return found;
         };
     try {
