@@ -1,6 +1,7 @@
 package io.ssyncd.data;
 
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 
 /** A failure whose kind decides what is done next. */
 public final class DataException extends IOException {
@@ -35,6 +36,10 @@ public final class DataException extends IOException {
 
   /** The kind of any failure. */
   public static Reason reasonOf(Exception failure) {
+    if (failure instanceof FileSystemException ours
+        && "No space left on device".equals(ours.getReason())) {
+      return Reason.FULL;
+    }
     return failure instanceof DataException known ? known.reason : Reason.FAILED;
   }
 }
