@@ -17,6 +17,8 @@ final class Follower {
   /** Is finished before a newer one is begun, or a link that keeps breaking would finish none. */
   private @Nullable Generation begun;
 
+  private long gaveWayIn;
+
   private record Asking(RemoteSet remote, long epoch) {}
 
   Follower(Cluster cluster, LocalSet local) {
@@ -37,6 +39,16 @@ final class Follower {
     if (now != null && now.epoch() < epoch) {
       now.remote().close();
     }
+  }
+
+  /**
+   * Whether a leader that cannot pull what a member in reach has should fail, so that another one
+   * leads. Once for each failover: if nobody does better, old data is better than none.
+   */
+  boolean givesWay(Catalogue catalogue) {
+    boolean first = gaveWayIn != catalogue.epoch();
+    gaveWayIn = catalogue.epoch();
+    return first;
   }
 
   /** Pulls one generation, if there is a later one, and has the log know what is here. */

@@ -87,10 +87,12 @@ final class Takeover {
 
   private void pull(String member, Question question) throws IOException {
     long began = System.nanoTime();
+    boolean hasNewer = false;
     while (true) {
       try (RemoteSet remote = follower.connect(member, epoch)) {
         Offered offered = question.ask(remote).orElse(null);
         if (offered != null && offered.generation().isAfter(best)) {
+          hasNewer = true;
           best = local.pull(offered, catalogue);
         } else if (offered != null
             && best != null
@@ -109,6 +111,9 @@ final class Takeover {
         }
         if (System.nanoTime() - began > PATIENCE.toNanos()
             || Waits.until(() -> !cluster.isReachable(member), PAUSE)) {
+          if (hasNewer && cluster.isReachable(member) && follower.givesWay(catalogue)) {
+            throw e;
+          }
           log.warn("{}: going on without what {} has: {}", local.name, member, e.getMessage());
           return;
         }
