@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.Set;
 
 /** What a process listens on, from /proc (proc(5), net/tcp). */
-final class ListeningSockets {
+public final class ListeningSockets {
   private static final String TCP_LISTEN = "0A";
 
   private ListeningSockets() {}
 
   /** Such as {@code tcp 127.0.0.1:7777}: TCP sockets that listen, and every UDP socket. */
-  static List<String> of(long pid) throws IOException {
+  public static List<String> of(long pid) throws IOException {
     Set<String> inodes = inodes(pid);
     List<String> found = new ArrayList<>();
     for (String protocol : List.of("tcp", "tcp6", "udp", "udp6")) {

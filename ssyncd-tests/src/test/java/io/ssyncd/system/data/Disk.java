@@ -1,0 +1,72 @@
+package io.ssyncd.system.data;
+
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.DataHost;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * A host's file system as its operator uses it. Contents are lines of {@code sha256sum}; reading
+ * them changes nothing, for no times of access are kept.
+ */
+abstract class Disk {
+  static final String SET = "www";
+
+  /** A directory of the set; with ZFS a dataset of its own. */
+  static final String CHILD = "child";
+
+  static final long BYTES = 256L << 20;
+
+  /** What a daemon does by a command. */
+  enum Step {
+    SNAPSHOT,
+    SEND,
+    RECEIVE,
+    GO_LIVE,
+    STEP_DOWN
+  }
+
+  final DataHost host;
+
+  Disk(DataHost host) {
+    this.host = host;
+  }
+
+  /** The set's keys in the configuration. */
+  abstract String keys();
+
+  /** Makes an empty set at the live place. */
+  abstract void create();
+
+  /** Destroys all copies. */
+  abstract void wipe();
+
+  /** The contents of a generation in the copy; empty if it is not there. */
+  abstract Set<String> copy(String generation);
+
+  /** The contents of something that was set aside. */
+  abstract Set<String> aside(String name);
+
+  /** A shell's pattern for the arguments of that command. */
+  abstract String pattern(Step step);
+
+  final Path place() {
+    return host.mount().resolve(SET);
+  }
+
+  final Set<String> live() {
+    return contents(place());
+  }
+
+  /** Empty if it is not there. */
+  final Set<String> contents(Path directory) {
+    String sums = "cd \"$0\" && find . -type f -exec sha256sum {} +";
+    return new TreeSet<>(host.run("sh", "-c", sums, directory.toString()).out().lines().toList());
+  }
+
+  /** Runs a line at the top of the file system. */
+  final Command.Result sh(String line) {
+    return host.run("sh", "-ec", "cd \"$0\"; " + line, host.mount().toString());
+  }
+}
