@@ -33,6 +33,13 @@ final class DataText {
           Prose.of("", "  ", where(set) + ". On the member that holds the data, as leader:"));
       out.append(Prose.of("  ", "  ", "ssyncdctl data start " + set.path("name").asText()));
     }
+    for (JsonNode name : set.path("failing")) {
+      out.append(
+          Prose.of(
+              "! ",
+              "  ",
+              "a step fails on " + name.asText() + ": ssyncdctl status there says why"));
+    }
     for (JsonNode name : set.path("aside")) {
       out.append(Prose.of("! set aside on this host: ", "  ", name.asText()));
     }

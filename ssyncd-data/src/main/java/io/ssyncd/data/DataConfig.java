@@ -8,8 +8,7 @@ import java.util.List;
  *
  * @param port where it answers other members, at the address of its log
  * @param every how often the leader looks whether a set has changed, and takes a generation if so
- * @param keep which generations stay beside the live set
- * @param keepCopies which stay in a copy
+ * @param keep which generations stay
  * @param away for how long the base of a member that does not answer is kept
  * @param minFreePercent below so much free space old generations go, and no new ones come
  * @param bytesPerSecond what this member pulls at most, of all sets together; 0 for no limit
@@ -19,7 +18,6 @@ public record DataConfig(
     int port,
     Duration every,
     Retention keep,
-    Retention keepCopies,
     Duration away,
     int minFreePercent,
     long bytesPerSecond,

@@ -45,7 +45,8 @@ public interface DataDriver {
   long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
 
   /**
-   * Takes the live set out of programs' reach; {@link DataException.Reason#BUSY} if it is in use.
+   * Takes the live set out of programs' reach, or aside if it cannot be this set; {@link
+   * DataException.Reason#BUSY} if it is in use.
    */
   void takeDown(long epoch) throws IOException;
 

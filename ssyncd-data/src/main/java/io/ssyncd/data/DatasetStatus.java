@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param live the member that the log has it live on; null before {@link Datasets#start}
  * @param serving whether that member is in reach, and says that it is live there
+ * @param failing members in reach whose last step failed: what the log has of them may be old
  * @param origin how it went live there, such as {@code live from 7-812, 40 s old}; or empty
  * @param generations oldest first
  * @param copies of all other balancers, by name
@@ -21,6 +22,7 @@ public record DatasetStatus(
     String name,
     @Nullable String live,
     boolean serving,
+    List<String> failing,
     String origin,
     List<Generation> generations,
     List<Copy> copies,

@@ -49,6 +49,7 @@ final class DataJson {
     }
     ArrayNode copies = to.putArray("copies");
     set.copies().forEach(copy -> copy(copy, copies.addObject()));
+    set.failing().forEach(to.putArray("failing")::add);
     set.aside().forEach(to.putArray("aside")::add);
     to.put("freeBytes", set.freeBytes() < 0 ? null : Long.valueOf(set.freeBytes()));
   }

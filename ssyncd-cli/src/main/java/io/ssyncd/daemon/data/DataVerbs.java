@@ -67,6 +67,7 @@ final class DataVerbs {
   private static boolean isWell(DatasetStatus set) {
     return set.live() != null
         && set.serving()
+        && set.failing().isEmpty()
         && set.copies().stream()
             .allMatch(copy -> copy.reachable() && copy.state() == DatasetStatus.State.SAME);
   }

@@ -37,9 +37,8 @@ final class DataSection {
     }
     Duration second = Duration.ofSeconds(1);
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
-    Retention keep = retention(data.section("keep"), KEEP);
-    Retention keepCopies = retention(data.section("keep-copies"), keep);
-    bound(data, keep, keepCopies);
+    Retention keep = retention(data.section("keep"));
+    bound(data, keep);
     Duration away = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
     int minFree = minFree(data);
     long limit = limit(data);
@@ -54,33 +53,27 @@ final class DataSection {
           "travel by TLS alone: give cluster.tls certificates (ssyncd tls init makes them)");
     }
     data.end();
-    return new DataConfig(port, every, keep, keepCopies, away, minFree, limit, streams, sets);
+    return new DataConfig(port, every, keep, away, minFree, limit, streams, sets);
   }
 
-  private static Retention retention(Section keep, Retention fallback) {
+  private static Retention retention(Section keep) {
     int most = Retention.MOST_GENERATIONS;
     Retention read =
         new Retention(
-            keep.integer("seconds", fallback.seconds(), 0, most),
-            keep.integer("minutes", fallback.minutes(), 0, most),
-            keep.integer("hours", fallback.hours(), 0, most),
-            keep.integer("days", fallback.days(), 0, most));
+            keep.integer("seconds", KEEP.seconds(), 0, most),
+            keep.integer("minutes", KEEP.minutes(), 0, most),
+            keep.integer("hours", KEEP.hours(), 0, most),
+            keep.integer("days", KEEP.days(), 0, most));
     keep.end();
     return read;
   }
 
-  /** The log names every generation that either keeps. */
-  private static void bound(Section data, Retention keep, Retention copies) {
-    int all =
-        Math.max(keep.seconds(), copies.seconds())
-            + Math.max(keep.minutes(), copies.minutes())
-            + Math.max(keep.hours(), copies.hours())
-            + Math.max(keep.days(), copies.days());
+  private static void bound(Section data, Retention keep) {
+    int all = keep.seconds() + keep.minutes() + keep.hours() + keep.days();
     if (all > Retention.MOST_GENERATIONS) {
-      boolean same = keep.equals(copies);
       data.wrong(
-          same ? "keep" : "keep-copies",
-          (same ? "comes to " : "and keep come to ")
+          "keep",
+          "comes to "
               + all
               + " generations, defaults included; a set has "
               + Retention.MOST_GENERATIONS

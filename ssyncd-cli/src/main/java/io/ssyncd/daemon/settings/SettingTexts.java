@@ -169,12 +169,7 @@ final class SettingTexts {
     add("data.every", "How often the leader takes a generation of each set that has changed.");
     List<String> periods = List.of("seconds", "minutes", "hours", "days");
     for (String each : periods) {
-      add(
-          "data.keep." + each,
-          "The newest generation of each of so many " + each + " stays beside the live set.");
-    }
-    for (String each : periods) {
-      add("data.keep-copies." + each, "The same in a copy; else as data.keep." + each + " says.");
+      add("data.keep." + each, "The newest generation of each of so many " + each + " stays.");
     }
     add("data.away", "For so long a member that is away can come back by a difference.");
     add(

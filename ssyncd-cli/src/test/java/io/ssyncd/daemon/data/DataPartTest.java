@@ -42,6 +42,7 @@ class DataPartTest {
           "new",
           null,
           false,
+          List.of(),
           "",
           List.of(),
           List.of(new DatasetStatus.Copy("lb2", true, DatasetStatus.State.NONE, null, null, 0)),
@@ -64,6 +65,7 @@ class DataPartTest {
         "www",
         "lb1",
         serving,
+        List.of(),
         "started",
         List.of(NEWEST),
         List.of(copy),
@@ -93,12 +95,12 @@ class DataPartTest {
            'generation': '7-812', 'generations': [{'name': '7-812', 'at': '1970-01-01T00:00:01Z'}],
            'copies': [{'member': 'lb2', 'reachable': true, 'state': 'same', 'holds': '7-812',
                        'ageSeconds': 4, 'bytesBehind': 9}],
-           'aside': ['www.lost-3'], 'freeBytes': 100},
+           'failing': [], 'aside': ['www.lost-3'], 'freeBytes': 100},
           {'name': 'new', 'live': null, 'serving': false, 'origin': '',
            'generation': null, 'generations': [],
            'copies': [{'member': 'lb2', 'reachable': true, 'state': 'none', 'holds': null,
                        'ageSeconds': null, 'bytesBehind': 0}],
-           'aside': [], 'freeBytes': null}]}
+           'failing': [], 'aside': [], 'freeBytes': null}]}
         """;
     assertThat(heard.result.toString()).isEqualTo(json(expected).toString());
     assertThat(heard.exit).isEqualTo(Exit.REFUSED);
@@ -117,6 +119,25 @@ class DataPartTest {
       boolean serving, boolean reachable, DatasetStatus.State state, int exit) throws Exception {
     sets = List.of(www(serving, reachable, state), NOT_STARTED);
     assertThat(ask("data-status", "{'set': 'www'}").exit).isEqualTo(exit);
+  }
+
+  @Test
+  void copiesOfALeaderThatTakesNoGenerationsAreNotWell() throws Exception {
+    sets =
+        List.of(
+            new DatasetStatus(
+                "www",
+                "lb1",
+                true,
+                List.of("lb1"),
+                "",
+                List.of(NEWEST),
+                sets.get(0).copies(),
+                List.of(),
+                0,
+                0,
+                1));
+    assertThat(ask("data-status", "{}").exit).isEqualTo(Exit.REFUSED);
   }
 
   @Test

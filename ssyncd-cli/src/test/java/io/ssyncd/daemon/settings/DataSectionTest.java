@@ -76,22 +76,13 @@ class DataSectionTest {
         .isEqualTo(read(sets))
         .isEqualTo(
             new DataConfig(
-                7778,
-                Duration.ofMinutes(1),
-                keep,
-                keep,
-                Duration.ofDays(7),
-                10,
-                50_000_000,
-                2,
-                both));
+                7778, Duration.ofMinutes(1), keep, Duration.ofDays(7), 10, 50_000_000, 2, both));
   }
 
   @Test
-  void copiesKeepWhatTheLiveSetDoesUnlessToldOtherwise() throws Exception {
-    DataConfig data = read("keep.hours = 4, keep-copies.days = 50");
+  void periodsThatAreNotNamedKeepTheirDefault() throws Exception {
+    DataConfig data = read("keep.hours = 4");
     assertThat(data.keep()).isEqualTo(new Retention(0, 10, 4, 14));
-    assertThat(data.keepCopies()).isEqualTo(new Retention(0, 10, 4, 50));
   }
 
   @Test
@@ -140,7 +131,6 @@ class DataSectionTest {
           limit = 999 YB/s | limit is off, or
           limit = fast/s | limit is off, or
           keep.days = 31 | keep comes to 65 generations
-          keep-copies { hours = 0, days = 31 } | keep-copies and keep come to 65
           keep.weeks = 1 | keep.weeks is unknown
           sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is no name
           sets.a { copies = t/c } | sets.a has either

@@ -157,7 +157,6 @@ record Catalogue(
       }
     }
     Set<GenerationName> wanted = config.keep().select(generations);
-    wanted.addAll(config.keepCopies().select(generations));
     for (int i = generations.size() - 1;
         i >= 0 && needed.size() < Retention.MOST_GENERATIONS;
         i--) {

@@ -2,6 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
@@ -90,7 +91,12 @@ public final class ClusterData implements ClusterService, Datasets {
 
   @Override
   public List<String> drop(String name, boolean dryRun) throws IOException {
-    return Waits.result(sets().loop(name.split("\\.", -1)[0]).drop(name, dryRun));
+    for (SetLoop loop : sets().loops.values()) {
+      if (loop.facts().aside().contains(name)) {
+        return Waits.result(loop.drop(name, dryRun));
+      }
+    }
+    throw DataException.refused("nothing of that name is set aside on " + member.member());
   }
 
   @Override

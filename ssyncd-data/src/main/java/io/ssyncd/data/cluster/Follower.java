@@ -2,6 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.Generation;
+import io.ssyncd.data.stream.Throttle;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
@@ -17,8 +18,6 @@ final class Follower {
   /** Is finished before a newer one is begun, or a link that keeps breaking would finish none. */
   private @Nullable Generation begun;
 
-  private long gaveWayIn;
-
   private record Asking(RemoteSet remote, long epoch) {}
 
   Follower(Cluster cluster, LocalSet local) {
@@ -27,8 +26,8 @@ final class Follower {
   }
 
   /** Another member's set, for as long as an epoch lasts. */
-  RemoteSet connect(String member, long epoch) throws IOException {
-    RemoteSet remote = new RemoteSet(cluster, member, local.name, pulled);
+  RemoteSet connect(String member, long epoch, Throttle throttle) throws IOException {
+    RemoteSet remote = new RemoteSet(cluster, member, local.name, throttle, pulled);
     asking = new Asking(remote, epoch);
     return remote;
   }
@@ -42,29 +41,25 @@ final class Follower {
   }
 
   /**
-   * Whether a leader that cannot pull what a member in reach has should fail, so that another one
-   * leads. Once for each failover: if nobody does better, old data is better than none.
+   * Pulls one generation, if there is a later one, and has the log know what is here.
+   *
+   * @param asked by an operator, so also below {@code min-free}
    */
-  boolean givesWay(Catalogue catalogue) {
-    boolean first = gaveWayIn != catalogue.epoch();
-    gaveWayIn = catalogue.epoch();
-    return first;
-  }
-
-  /** Pulls one generation, if there is a later one, and has the log know what is here. */
-  Generation follow(Catalogue catalogue) throws IOException {
+  Generation follow(Catalogue catalogue, boolean asked) throws IOException {
     local.retire(catalogue);
     local.rejoin(catalogue);
     Generation holds = local.whole(catalogue);
     if (catalogue.newest().isAfter(holds)
         || catalogue.newest().isAfter(catalogue.heldBy(cluster.self))) {
-      try (RemoteSet leader = connect(catalogue.live(), catalogue.epoch())) {
+      try (RemoteSet leader = connect(catalogue.live(), catalogue.epoch(), cluster.throttle)) {
         Optional<Offered> offered = leader.offer(holds, begun);
         begun = null;
         if (offered.isPresent()) {
-          local.requireSpace(catalogue);
+          if (!asked) {
+            local.requireSpace(catalogue, cluster::isReachable);
+          }
           holds = pull(offered.get(), catalogue);
-          var unused = leader.offer(holds, null);
+          leader.report(holds);
         }
       }
       cluster.catchUp();
@@ -74,7 +69,7 @@ final class Follower {
     }
     Catalogue now = cluster.started(local.name);
     if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line
-      local.prune(now, holds, cluster.config.keepCopies());
+      local.prune(now, holds);
     }
     return holds;
   }

@@ -80,6 +80,9 @@ final class HostSets {
           (name, loop) -> {
             loop.follower.cancel(epoch);
             states.put(name, loop.state());
+            if (view.isServing(name)) {
+              loop.served();
+            }
             wakeForNews(name, loop, epoch);
           });
       cluster.link.publish(new Notice(cluster.config.port(), states).encode());
@@ -152,7 +155,7 @@ final class HostSets {
     if (live.equals(cluster.self)) {
       return Waits.result(loop.snapshot());
     }
-    try (RemoteSet remote = new RemoteSet(cluster, live, set, new LongAdder())) {
+    try (RemoteSet remote = new RemoteSet(cluster, live, set, cluster.throttle, new LongAdder())) {
       return remote.snapshot();
     }
   }
@@ -164,7 +167,11 @@ final class HostSets {
       try {
         snapshot(set);
         cluster.catchUp();
-      } catch (IOException e) { // a leader whose disk is full is one to leave
+      } catch (IOException e) {
+        if (DataException.reasonOf(e) == DataException.Reason.REFUSED) {
+          throw e;
+        }
+        // A leader whose disk fails is one to leave.
         log.warn("{}: no generation before the hand-over: {}", set, e.getMessage());
       }
       Generation last = cluster.started(set).newest();

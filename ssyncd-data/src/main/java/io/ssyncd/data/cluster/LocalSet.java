@@ -5,13 +5,15 @@ import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
-import io.ssyncd.data.Retention;
 import io.ssyncd.data.Snapshot;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -81,7 +83,7 @@ final class LocalSet {
   @Nullable Generation release(Catalogue catalogue) throws IOException {
     if (!hasLive(catalogue)) {
       retire(catalogue);
-      return pending(catalogue, disk.snapshots()).orElse(whole(catalogue));
+      return lastTaken(catalogue);
     }
     try {
       disk.takeDown(catalogue.epoch());
@@ -92,6 +94,11 @@ final class LocalSet {
     Generation last = capture(catalogue, true);
     disk.shelve(catalogue.epoch());
     return last;
+  }
+
+  /** Of the member that was live: the last generation that it took, committed or not. */
+  @Nullable Generation lastTaken(Catalogue catalogue) throws IOException {
+    return pending(catalogue, disk.snapshots()).orElse(whole(catalogue));
   }
 
   /** Clears the live place. What was written there becomes a snapshot that no catalogue names. */
@@ -150,29 +157,34 @@ final class LocalSet {
     return generation;
   }
 
-  /** Drops generations before a whole one that neither this member nor another needs. */
-  void prune(Catalogue catalogue, Generation whole, Retention keep) throws IOException {
-    List<Snapshot> held = disk.snapshots();
-    Set<GenerationName> names = held.stream().map(Snapshot::name).collect(Collectors.toSet());
-    List<Generation> named =
-        catalogue.generations().stream().filter(each -> names.contains(each.name())).toList();
-    Set<GenerationName> gone = new HashSet<>(before(whole, held));
-    gone.removeAll(keep.select(named));
-    named.stream().map(Generation::name).filter(catalogue.bases()::contains).forEach(gone::remove);
+  /** Drops generations before a whole one that the catalogue names no more. */
+  void prune(Catalogue catalogue, Generation whole) throws IOException {
+    Set<GenerationName> gone = new HashSet<>(before(whole, disk.snapshots()));
+    catalogue.generations().forEach(named -> gone.remove(named.name()));
     if (!gone.isEmpty()) {
       disk.prune(gone, catalogue.bases());
     }
   }
 
-  /** Below {@code min-free} the oldest generation goes, one each time, and no new one comes. */
-  void requireSpace(Catalogue catalogue) throws IOException {
+  /**
+   * Below {@code min-free} the oldest generation goes, one each time, and no new one comes.
+   *
+   * @param reachable members whose bases stay: a full copy would cost them more
+   */
+  void requireSpace(Catalogue catalogue, Predicate<String> reachable) throws IOException {
     DataDriver.Facts facts = disk.facts();
     if (facts.freeBytes() >= facts.totalBytes() / 100 * config.minFreePercent()) {
       return;
     }
     Generation whole = whole(catalogue);
     List<Snapshot> held = disk.snapshots();
-    for (GenerationName oldest : whole == null ? List.<GenerationName>of() : before(whole, held)) {
+    List<GenerationName> spare = new ArrayList<>(whole == null ? List.of() : before(whole, held));
+    catalogue.copies().entrySet().stream()
+        .filter(copy -> reachable.test(copy.getKey()))
+        .flatMap(copy -> copy.getValue().bases())
+        .forEach(base -> spare.remove(base.name()));
+    spare.sort(Comparator.comparing(catalogue.bases()::contains));
+    for (GenerationName oldest : spare) {
       disk.prune(Set.of(oldest), catalogue.bases());
       if (disk.snapshots().size() < held.size()) {
         break;
@@ -181,7 +193,8 @@ final class LocalSet {
     throw new DataException(
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
-            + " MB are free, less than data.min-free: old generations go, and no new one comes");
+            + " MB are free, less than data.min-free: old generations go, and no new one comes"
+            + " but by ssyncdctl data snapshot and data pull, as after files were deleted");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

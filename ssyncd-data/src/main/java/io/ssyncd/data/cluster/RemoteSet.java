@@ -3,6 +3,7 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.stream.StreamClient;
+import io.ssyncd.data.stream.Throttle;
 import java.io.DataInput;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -31,9 +32,12 @@ final class RemoteSet implements AutoCloseable {
   private final Cluster cluster;
   private final String set;
   private final StreamClient client;
+  private final Throttle throttle;
   private final LongAdder pulled;
 
-  RemoteSet(Cluster cluster, String member, String set, LongAdder pulled) throws IOException {
+  RemoteSet(Cluster cluster, String member, String set, Throttle throttle, LongAdder pulled)
+      throws IOException {
+    this.throttle = throttle;
     this.cluster = cluster;
     this.set = set;
     this.client = cluster.connect(member);
@@ -54,6 +58,11 @@ final class RemoteSet implements AutoCloseable {
               Codec.writeOptional(out, holds);
               Codec.writeOptional(out, wish);
             }));
+  }
+
+  /** Only tells what this member holds. */
+  void report(Generation holds) throws IOException {
+    var unused = offer(holds, null);
   }
 
   /** Has the member that was live give the set up, for the leader of this epoch. */
@@ -94,7 +103,7 @@ final class RemoteSet implements AutoCloseable {
 
               @Override
               public void send(Request request, OutputStream to) throws IOException {
-                client.stream(sendQuestion(request), cluster.throttle, to, pulled);
+                client.stream(sendQuestion(request), throttle, to, pulled);
               }
             }));
   }

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The thread of a set on a balancer: it alone changes the disk, by turns as leader or follower, and
- * for those who ask. It remembers nothing that the log and the disk do not tell after a restart.
+ * for those who ask.
  */
 final class SetLoop {
   private static final Logger log = LoggerFactory.getLogger(SetLoop.class);
@@ -51,8 +51,11 @@ final class SetLoop {
   private volatile @Nullable Term term;
   private volatile @Nullable Exception failure;
   private volatile DataDriver.Facts facts = DataDriver.Facts.UNKNOWN;
-  private volatile boolean able = true;
+  private volatile boolean hasData = true;
   private volatile boolean ending;
+
+  /** It failed to go live here; until it is live anywhere, or leadership would go round. */
+  private volatile boolean unfit;
 
   /** The epoch in which it went live here; 0 while it is not live. */
   private volatile long liveIn;
@@ -61,6 +64,7 @@ final class SetLoop {
   private volatile long releasedTo;
 
   private Duration retry = RETRY;
+  private @Nullable Takeover takeover;
 
   private record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
@@ -113,7 +117,14 @@ final class SetLoop {
 
   /** Whether it could go live here without a full copy, as far as the last turn has shown. */
   boolean isAble() {
-    return able;
+    Exception last = failure;
+    boolean stuck = liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY;
+    return hasData && !unfit && !stuck;
+  }
+
+  /** Some leader has it live. */
+  void served() {
+    unfit = false;
   }
 
   /** Whether the next leader has yet to ask for what is here. */
@@ -169,7 +180,7 @@ final class SetLoop {
           wake();
           for (int i = 0; i < 2; i++) { // the first may finish an earlier generation
             local.disk.recover(cluster.epoch());
-            Generation holds = follow();
+            Generation holds = follow(true);
             if (holds != null && !newest.isAfter(holds)) {
               return holds;
             }
@@ -183,9 +194,6 @@ final class SetLoop {
   Future<List<String>> drop(String aside, boolean dryRun) {
     return submit(
         () -> {
-          if (!local.disk.facts().aside().contains(aside)) {
-            throw DataException.refused("nothing of that name is set aside on " + cluster.self);
-          }
           List<String> gone = local.disk.drop(aside, dryRun);
           facts = local.disk.facts();
           return gone;
@@ -318,21 +326,14 @@ final class SetLoop {
         lead(now, false);
         return cluster.config.every();
       }
-      Generation holds = follow();
+      Generation holds = follow(false);
       if (holds != null) {
-        able = true;
+        hasData = true;
       }
       return cluster.link.leads()
               || (holds != null && cluster.started(name).newest().isAfter(holds))
           ? RETRY
           : IDLE;
-    } catch (IOException e) {
-      if (now == null
-          ? DataException.reasonOf(e) == Reason.BUSY
-          : liveIn == 0 && leading() != null) {
-        able = false;
-      }
-      throw e;
     } finally {
       facts = local.disk.facts();
     }
@@ -345,22 +346,24 @@ final class SetLoop {
         local.disk.check();
       }
       local.disk.recover(catalogue.epoch());
-      boolean has =
-          (catalogue.live().equals(cluster.self) && local.hasLive(catalogue))
+      // What an operator has put in its place while it was live waits for that operator's word.
+      String id = catalogue.live().equals(cluster.self) ? local.disk.liveId() : null;
+      hasData =
+          (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))
               || local.whole(catalogue) != null;
-      able = has && (able || failure == null);
     } catch (IOException e) {
-      able = false;
+      hasData = false;
       liveIn = 0;
       throw e;
     }
   }
 
   /** Goes live if that is still to do, and commits how the set is now. */
-  private Generation lead(Term now, boolean exact) throws IOException {
+  private Generation lead(Term now, boolean asked) throws IOException {
     Catalogue catalogue = cluster.started(name);
     if (catalogue.epoch() == now.epoch() && now.ready().isDone() && !local.hasLive(catalogue)) {
       liveIn = 0;
+      unfit = local.disk.liveId() == null;
       throw DataException.refused(
           "the live set is gone, or was replaced; if what is there now is meant: ssyncdctl data"
               + " start "
@@ -368,27 +371,43 @@ final class SetLoop {
               + " --force");
     }
     if (liveIn != now.epoch()) {
-      catalogue = new Takeover(cluster, local, follower, catalogue, now.epoch()).run();
+      catalogue = takeOver(catalogue, now.epoch());
       log.info("{} {}", name, catalogue.origin());
       liveIn = now.epoch();
-      able = true;
+      hasData = true;
       writers.live(name);
       now.ready().complete(null);
     } else {
       local.disk.goLive(now.epoch()); // what is written beside an unmounted part is copied nowhere
     }
-    local.requireSpace(catalogue);
+    if (!asked) {
+      local.requireSpace(catalogue, cluster::isReachable);
+    }
     Catalogue next =
         catalogue
-            .with(local.capture(catalogue, exact))
+            .with(local.capture(catalogue, asked))
             .retained(cluster.config, cluster.balancers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);
-    local.prune(next, next.newest(), cluster.config.keep());
+    local.prune(next, next.newest());
     return next.newest();
   }
 
+  private Catalogue takeOver(Catalogue catalogue, long epoch) throws IOException {
+    if (takeover == null || !takeover.startsFrom(catalogue)) {
+      takeover = new Takeover(cluster, local, follower, catalogue);
+    }
+    try {
+      return takeover.run(epoch);
+    } catch (IOException e) {
+      if (leading() != null) {
+        unfit = true;
+      }
+      throw e;
+    }
+  }
+
   /** Returns what the copy holds; null while the set is live on no other member that leads. */
-  private @Nullable Generation follow() throws IOException {
+  private @Nullable Generation follow(boolean asked) throws IOException {
     Catalogue catalogue = cluster.started(name);
     if (catalogue.live().equals(cluster.self)) {
       return null; // and stays live, until a leader asks for it
@@ -397,7 +416,7 @@ final class SetLoop {
       liveIn = 0;
       awaitWriters(cluster.link::leads);
     }
-    return catalogue.epoch() == cluster.epoch() ? follower.follow(catalogue) : null;
+    return catalogue.epoch() == cluster.epoch() ? follower.follow(catalogue, asked) : null;
   }
 
   private void awaitWriters(BooleanSupplier unless) throws IOException {

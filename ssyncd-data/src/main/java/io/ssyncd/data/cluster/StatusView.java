@@ -46,6 +46,11 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
         set,
         catalogue.map(Catalogue::live).orElse(null),
         isServing(set),
+        cluster.balancers().stream()
+            .filter(ClusterLink.Member::reachable)
+            .map(ClusterLink.Member::name)
+            .filter(member -> state(member, set).filter(Notice.State::failing).isPresent())
+            .toList(),
         catalogue.map(Catalogue::origin).orElse(""),
         catalogue.map(Catalogue::generations).orElse(List.of()),
         catalogue.map(this::copies).orElse(List.of()),

@@ -2,6 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.Generation;
+import io.ssyncd.data.stream.Throttle;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.time.Duration;
@@ -10,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Brings the newest state in reach to a new leader, and has the log say that it is live there. */
+/**
+ * Brings the newest state in reach to a new leader, and has the log say that it is live there. One
+ * for each failover, however often it is tried.
+ */
 final class Takeover {
   private static final Logger log = LoggerFactory.getLogger(Takeover.class);
 
@@ -23,23 +27,33 @@ final class Takeover {
   private final LocalSet local;
   private final Follower follower;
   private final Catalogue catalogue;
-  private final long epoch;
+
+  /** Its own: a set that is live nowhere does not wait behind the full copy of another. */
+  private final Throttle throttle;
+
+  private long epoch;
+  private boolean gaveWay;
   private @Nullable Generation best;
 
   private interface Question {
     Optional<Offered> ask(RemoteSet of) throws IOException;
   }
 
-  Takeover(Cluster cluster, LocalSet local, Follower follower, Catalogue catalogue, long epoch) {
+  Takeover(Cluster cluster, LocalSet local, Follower follower, Catalogue catalogue) {
     this.cluster = cluster;
     this.local = local;
     this.follower = follower;
     this.catalogue = catalogue;
-    this.epoch = epoch;
+    this.throttle = new Throttle(cluster.config.streams(), cluster.config.bytesPerSecond());
+  }
+
+  boolean startsFrom(Catalogue present) {
+    return catalogue.equals(present);
   }
 
   /** The log speaks before the disk: a leader that was deposed meanwhile does not go live. */
-  Catalogue run() throws IOException {
+  Catalogue run(long inEpoch) throws IOException {
+    epoch = inEpoch;
     boolean wasHere = catalogue.live().equals(cluster.self);
     Catalogue next;
     if (wasHere && local.hasLive(catalogue)) {
@@ -62,7 +76,7 @@ final class Takeover {
   private Generation gather(boolean wasHere) throws IOException {
     local.retire(catalogue);
     local.rejoin(catalogue);
-    best = wasHere ? local.release(catalogue) : local.whole(catalogue);
+    best = wasHere ? local.lastTaken(catalogue) : held();
     if (best == null) {
       pullNewest(); // a full copy takes long: meanwhile the set stays live where it is
     }
@@ -77,6 +91,15 @@ final class Takeover {
     return best;
   }
 
+  /**
+   * What an earlier try has pulled counts, though no catalogue names it: its source may be gone.
+   */
+  private @Nullable Generation held() throws IOException {
+    return best != null && local.disk.snapshots().contains(best.snapshot())
+        ? best
+        : local.whole(catalogue);
+  }
+
   private void pullNewest() throws IOException {
     for (ClusterLink.Member member : cluster.balancers()) {
       if (!member.self() && member.reachable() && catalogue.newest().isAfter(best)) {
@@ -86,10 +109,10 @@ final class Takeover {
   }
 
   private void pull(String member, Question question) throws IOException {
-    long began = System.nanoTime();
-    boolean hasNewer = false;
+    Long giveUpNanos = null;
+    boolean hasNewer = member.equals(catalogue.live());
     while (true) {
-      try (RemoteSet remote = follower.connect(member, epoch)) {
+      try (RemoteSet remote = follower.connect(member, epoch, throttle)) {
         Offered offered = question.ask(remote).orElse(null);
         if (offered != null && offered.generation().isAfter(best)) {
           hasNewer = true;
@@ -106,12 +129,12 @@ final class Takeover {
           throw e;
         }
         local.disk.recover(epoch);
-        if (best == null || !local.disk.snapshots().contains(best.snapshot())) {
-          best = local.whole(catalogue);
-        }
-        if (System.nanoTime() - began > PATIENCE.toNanos()
+        best = held();
+        giveUpNanos = giveUpNanos == null ? System.nanoTime() + PATIENCE.toNanos() : giveUpNanos;
+        if (System.nanoTime() - giveUpNanos > 0
             || Waits.until(() -> !cluster.isReachable(member), PAUSE)) {
-          if (hasNewer && cluster.isReachable(member) && follower.givesWay(catalogue)) {
+          if (hasNewer && cluster.isReachable(member) && !gaveWay) {
+            gaveWay = true; // so that another one leads; if none does, old data is better than none
             throw e;
           }
           log.warn("{}: going on without what {} has: {}", local.name, member, e.getMessage());

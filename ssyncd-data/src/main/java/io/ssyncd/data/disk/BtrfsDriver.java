@@ -192,6 +192,7 @@ final class BtrfsDriver implements DataDriver {
 
   @Override
   public String prepare(GenerationName newest, long epoch) throws IOException {
+    clearLivePlace(epoch); // if that fails, then before the log has spoken
     setAside(down, epoch);
     btrfs.run("subvolume", "snapshot", path(newest).toString(), down.toString());
     return show(down).id();
@@ -200,7 +201,7 @@ final class BtrfsDriver implements DataDriver {
   @Override
   public void goLive(long epoch) throws IOException {
     if (Files.exists(down)) {
-      setAside(live, epoch);
+      clearLivePlace(epoch);
       move(down, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
@@ -349,6 +350,16 @@ final class BtrfsDriver implements DataDriver {
     return btrfs.run("subvolume", "list", "-o", subvolume.toString()).stream()
         .map(line -> line.replaceFirst(".*? path ", ""))
         .toList();
+  }
+
+  /** Packages make empty directories; these cannot be moved into another subvolume. */
+  private void clearLivePlace(long epoch) throws IOException {
+    String[] content =
+        Files.isSymbolicLink(live) || isSubvolume(live) ? null : live.toFile().list();
+    if (content != null && content.length == 0) {
+      Files.delete(live);
+    }
+    setAside(live, epoch);
   }
 
   private void setAside(Path what, long epoch) throws IOException {

@@ -35,11 +35,9 @@ class CatalogueTest {
   }
 
   /** A generation each minute, while b is away. */
-  private static Catalogue after(
-      int minutes, Catalogue from, Retention keep, Retention keepCopies) {
+  private static Catalogue after(int minutes, Catalogue from, Retention keep) {
     DataConfig config =
-        new DataConfig(
-            1, Duration.ofMinutes(1), keep, keepCopies, Duration.ofDays(1), 0, 0, 1, List.of());
+        new DataConfig(1, Duration.ofMinutes(1), keep, Duration.ofDays(1), 0, 0, 1, List.of());
     Catalogue now = from;
     for (int minute = 2; minute <= minutes; minute++) {
       now =
@@ -53,14 +51,12 @@ class CatalogueTest {
   }
 
   @Test
-  void theNewestOfEachPeriodIsKeptForTheLiveSetOrTheCopies() {
-    Retention keep = new Retention(0, 2, 0, 0);
-    Catalogue later = after(2 * DAY + 70, STARTED, keep, new Retention(0, 0, 2, 2));
+  void theNewestOfEachPeriodIsKept() {
+
+    Catalogue later = after(2 * DAY + 70, STARTED, new Retention(0, 2, 2, 2));
 
     assertThat(later.generations())
         .containsExactly(at(2 * DAY - 1), at(2 * DAY + 59), at(2 * DAY + 69), at(2 * DAY + 70));
-    assertThat(keep.select(later.generations()))
-        .containsOnly(at(2 * DAY + 69).name(), at(2 * DAY + 70).name());
   }
 
   @Test
@@ -74,17 +70,17 @@ class CatalogueTest {
   void theBaseOfAMemberThatIsAwayIsKeptForSoLongAndItsAgeForEver() {
     Catalogue held = STARTED.reported("b", at(1), null, MINUTE);
 
-    assertThat(after(DAY, held, new Retention(0, 64, 0, 0), NEWEST).generations())
+    assertThat(after(DAY, held, new Retention(0, 64, 0, 0)).generations())
         .hasSize(64)
         .contains(at(1));
-    Catalogue late = after(DAY + 2, held, NEWEST, NEWEST);
+    Catalogue late = after(DAY + 2, held, NEWEST);
     assertThat(late.generations()).containsExactly(at(DAY + 2));
     assertThat(late.heldBy("b")).isEqualTo(at(1));
   }
 
   @Test
   void whatTravelsIsKept() {
-    assertThat(after(9, STARTED.reported("b", null, at(1), MINUTE), NEWEST, NEWEST).generations())
+    assertThat(after(9, STARTED.reported("b", null, at(1), MINUTE), NEWEST).generations())
         .containsExactly(at(1), at(9));
   }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.Dataset;
 import java.io.IOException;
+import java.nio.file.Files;
 import org.junit.jupiter.api.Test;
 
 class BtrfsDriverTest extends DriverContract {
@@ -38,6 +39,15 @@ class BtrfsDriverTest extends DriverContract {
     a.host.run("mount", "--mkdir", "--bind", a.host.mount() + "/" + a.set.name(), elsewhere).ok();
 
     assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("in use");
+  }
+
+  @Test
+  void anEmptyDirectoryAtTheLivePlaceIsNothingToKeep() throws IOException {
+    Files.createDirectory(b.file(""));
+
+    b.goLive(1);
+
+    assertThat(b.driver.facts().aside()).isEmpty();
   }
 
   @Test
