@@ -70,6 +70,9 @@ final class Follower {
     Catalogue now = cluster.started(local.name);
     if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line
       local.prune(now, holds);
+      if (!asked) { // also with nothing to pull: another set may wait for the space
+        local.requireSpace(now, cluster::isReachable);
+      }
     }
     return holds;
   }

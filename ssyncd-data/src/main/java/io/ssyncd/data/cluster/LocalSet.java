@@ -193,8 +193,8 @@ final class LocalSet {
     throw new DataException(
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
-            + " MB are free, less than data.min-free: old generations go, and no new one comes"
-            + " but by ssyncdctl data snapshot and data pull, as after files were deleted");
+            + " MB are free, less than data.min-free: old generations go, and no new one comes."
+            + " Deleted files free their space after ssyncdctl data snapshot and data pull");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

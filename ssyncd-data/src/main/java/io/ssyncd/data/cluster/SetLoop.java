@@ -141,7 +141,8 @@ final class SetLoop {
           cluster.catchUp();
           Catalogue before = cluster.catalogue(name);
           if (before != null && !force) {
-            throw DataException.refused(name + " is started, and live on " + before.live());
+            throw DataException.refused(
+                name + " is started already; --force begins anew with what is here");
           }
           Term now = requireLead();
           local.disk.check();
