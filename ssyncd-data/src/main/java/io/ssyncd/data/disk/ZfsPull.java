@@ -12,8 +12,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -39,6 +41,12 @@ final class ZfsPull {
   private final Offer from;
   private final List<Offer.Part> offered;
   private final long epoch;
+
+  /**
+   * Datasets that once had large records take no difference from one that never saw any, as on the
+   * way back after the large files were deleted.
+   */
+  private final Set<String> unfit = ConcurrentHashMap.newKeySet();
 
   /** Which dataset takes a part, and which snapshot that ends with; none if it is new. */
   private record Transfer(Offer.Part part, String into, String base) {}
@@ -108,10 +116,24 @@ final class ZfsPull {
   }
 
   private void transfer() throws IOException {
+    int known = unfit.size();
+    try {
+      transferAsPlanned();
+    } catch (DataException e) {
+      if (unfit.size() == known) {
+        throw e;
+      }
+      log.warn("a full copy in place of the difference: {}", e.getMessage());
+      transfer();
+    }
+  }
+
+  private void transferAsPlanned() throws IOException {
     List<ZfsPart> copy = rewoundCopy();
     List<ZfsPart> incoming = pool.tree(pool.incoming);
     Map<String, ZfsPart> byGuid = new HashMap<>();
     Stream.concat(copy.stream(), incoming.stream())
+        .filter(part -> !unfit.contains(part.name()))
         .forEach(part -> part.ours().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
     for (Offer.Part part : offered) {
@@ -221,8 +243,16 @@ final class ZfsPull {
   }
 
   private void receive(Transfer transfer) throws IOException {
-    if (!transfer.base().equals(transfer.part().id())) {
+    if (transfer.base().equals(transfer.part().id())) {
+      return;
+    }
+    try {
       receive(transfer.into(), new Offer.Request(transfer.part().path(), transfer.base(), ""));
+    } catch (DataException e) {
+      if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
+        unfit.add(transfer.into());
+      }
+      throw e;
     }
   }
 
