@@ -1,5 +1,6 @@
 package io.ssyncd.data.disk;
 
+import io.ssyncd.data.DataException;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
@@ -8,9 +9,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Destroys generations of a set, with the bookmarks and deleted parts that nobody needs then. */
 final class ZfsPruning {
+  private static final Logger log = LoggerFactory.getLogger(ZfsPruning.class);
+
   private final ZfsPool pool;
   private final List<ZfsPart> tree;
 
@@ -50,7 +55,7 @@ final class ZfsPruning {
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
-        pool.zfs.run("destroy", "-r", pool.copies + "/" + name);
+        destroyUnlessHeld(pool.copies + "/" + name);
       }
     }
   }
@@ -73,7 +78,19 @@ final class ZfsPruning {
         pool.zfs.run("bookmark", part.at(name), bookmark);
       }
     }
-    pool.zfs.run("destroy", "-r", tree.get(0).at(name));
+    destroyUnlessHeld(tree.get(0).at(name));
+  }
+
+  /** What a backup program or a running stream holds goes another time, and keeps nothing else. */
+  private void destroyUnlessHeld(String what) throws IOException {
+    try {
+      pool.zfs.run("destroy", "-r", what);
+    } catch (DataException e) {
+      if (DataException.reasonOf(e) != DataException.Reason.BUSY) {
+        throw e;
+      }
+      log.debug("{} stays", what, e);
+    }
   }
 
   private static Set<GenerationName> generations(List<ZfsPart> parts) {
