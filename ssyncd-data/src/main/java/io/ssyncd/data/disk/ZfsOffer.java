@@ -21,6 +21,9 @@ final class ZfsOffer implements Offer {
   private static final Pattern TOKEN = Pattern.compile("[0-9][0-9a-f-]+");
   private static final Pattern TARGET = Pattern.compile("\\s*toguid = 0x([0-9a-f]{1,16})");
 
+  /** Of streams that are never begun here; with the first, ZFS goes by the name, not the guid. */
+  private static final Pattern OTHER_KIND = Pattern.compile("\\s*(savedok|rawok)\\b.*");
+
   private final ZfsPool pool;
   private final GenerationName name;
   private final List<ZfsPart> parts;
@@ -88,6 +91,9 @@ final class ZfsOffer implements Offer {
       contents = TOKEN.matcher(token).matches() ? pool.zfs.run("send", "-nvt", token) : List.of();
     } catch (DataException e) {
       throw DataException.refused(String.valueOf(e.getMessage()));
+    }
+    if (contents.stream().anyMatch(OTHER_KIND.asMatchPredicate())) {
+      throw DataException.refused("the resume token is of a saved or raw stream");
     }
     List<String> targets =
         contents.stream()
