@@ -287,6 +287,9 @@ abstract class DataStories {
       data.forget(line);
     }
     assertThat(live).isEqualTo(data.written());
+    cluster.awaitThat(
+        "no step fails",
+        () -> cluster.members().stream().noneMatch(each -> each.warns("data-failed")));
   }
 
   @Tag("soak")
