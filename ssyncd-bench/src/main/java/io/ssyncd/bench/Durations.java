@@ -1,6 +1,7 @@
 package io.ssyncd.bench;
 
 import java.util.Arrays;
+import java.util.stream.LongStream;
 
 /** Measured times, in nanoseconds, as percentiles. */
 final class Durations {
@@ -11,6 +12,11 @@ final class Durations {
   Durations(long[] nanos) {
     sorted = nanos.clone();
     Arrays.sort(sorted);
+  }
+
+  Durations and(Durations more) {
+    return new Durations(
+        LongStream.concat(Arrays.stream(sorted), Arrays.stream(more.sorted)).toArray());
   }
 
   int count() {

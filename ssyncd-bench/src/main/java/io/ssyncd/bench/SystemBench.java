@@ -66,6 +66,7 @@ public final class SystemBench {
         case "latency" ->
             new LatencyRounds(SystemBench::writing, directory).run(rounds(5), out("latency"));
         case "filling" -> new Filling(directory).run(rounds(3), out("filling"));
+        case "data" -> new DataCopy(directory).run(rounds(3), out("data"));
         case "growth" -> new Growth(directory).run(out("growth"));
         case "failover" ->
             asItShould = new Failover(directory).run(sizes("50000"), rounds(3), out("failover"));
