@@ -1,0 +1,379 @@
+import io.ssyncd.data.DataDriver;
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Offer;
+import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.disk.Drivers;
+import java.io.FilterOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/**
+ * The driver on OpenZFS, in the machine of scripts/openzfs-drill. Two pools stand for two members;
+ * in commands $A and $B are their datasets for this case, with the set www and its copies below.
+ */
+final class Drill {
+  private static final long MB = 1 << 20;
+  private static final String KEY =
+      " -o encryption=on -o keyformat=raw -o keylocation=file:///root/key ";
+
+  private final String top;
+  private final DataDriver a;
+  private final DataDriver b;
+  private GenerationName last;
+  private long sent;
+
+  private interface Step {
+    void run() throws Exception;
+  }
+
+  private Drill(String name) throws Exception {
+    top = name + ProcessHandle.current().pid();
+    String options = name.equals("encrypted") ? KEY : " ";
+    sh("for p in $A $B; do zfs create" + options + "$p; done; zfs create $A/www");
+    a = open("a/" + top);
+    b = open("b/" + top);
+  }
+
+  /** Runs the case that is named. */
+  public static void main(String[] name) throws Exception {
+    Drill.class.getDeclaredMethod(name[0]).invoke(new Drill(name[0]));
+  }
+
+  // -- cases --
+
+  void unchanged() throws Exception {
+    sh("echo 1 >/$A/www/f");
+    snapshot(a);
+    is("changed", a.mayHaveChanged(last), false);
+    is("difference", snapshot(a), 0L);
+    a.takeDown(1);
+    a.goLive(1);
+    is("difference after a mount", snapshot(a), 0L);
+    sh("zfs snapshot $A/www@theirs");
+    is("changed by a foreign snapshot", a.mayHaveChanged(last), false);
+    sh("rm /$A/www/f; zfs snapshot $A/www@later");
+    is("changed before a foreign snapshot", a.mayHaveChanged(last), true);
+    is("a deletion differs", snapshot(a) > 0, true);
+  }
+
+  void resumed() throws Exception {
+    for (String stream : List.of("full", "incremental")) {
+      write("$A/www/" + stream, 8);
+      snapshot(a);
+      cut(a, b, 6 * MB);
+      pull(a, b, 4 * MB);
+    }
+    handOver(a, b);
+  }
+
+  void tokenOfLostSnapshot() throws Exception {
+    for (String stream : List.of("full", "incremental")) {
+      write("$A/www/" + stream, 3);
+      snapshot(a);
+      cut(a, b, 2 * MB);
+      GenerationName lost = last;
+      snapshot(a);
+      a.prune(Set.of(lost), Set.of());
+      pull(a, b, 4 * MB);
+    }
+  }
+
+  void tokenOfOtherDataset() throws Exception {
+    snapshot(a);
+    sh("zfs create $A/other");
+    write("$A/other/f", 2);
+    sh("zfs snapshot $A/other@" + last.snapshot());
+    sh("! zfs send $A/other@" + last.snapshot() + " | head -c 1M | zfs receive -s $B/other");
+    String token = sh("zfs get -Ho value receive_resume_token $B/other");
+    sh("zfs send -nt " + token);
+    Offer offer = a.offer(last);
+    for (String each : List.of(token, token.substring(0, 60))) {
+      fails(
+          Reason.REFUSED,
+          () -> offer.send(new Offer.Request("", "", each), OutputStream.nullOutputStream()));
+    }
+  }
+
+  void tokenOfRawStream() throws Exception {
+    sh("zfs create" + KEY + "$A/www/secret");
+    write("$A/www/secret/f", 2);
+    snapshot(a);
+    sh("! zfs send -w $A/www/secret@" + last.snapshot() + " | head -c 1M | zfs receive -s $B/raw");
+    Offer.Request raw = new Offer.Request("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
+    fails(Reason.REFUSED, () -> a.offer(last).send(raw, OutputStream.nullOutputStream()));
+  }
+
+  void bookmarks() throws Exception {
+    write("$A/www/f", 2);
+    copy(a, b, 3 * MB);
+    GenerationName base = last;
+    write("$A/www/g", 3);
+    snapshot(a);
+    a.prune(Set.of(base), Set.of(base));
+    is("snapshots", a.snapshots().size(), 1);
+    cut(a, b, 5 * MB / 2);
+    pull(a, b, 2 * MB);
+    a.prune(Set.of(), Set.of());
+    is("bookmarks", sh("zfs list -Hrt bookmark $A"), "");
+  }
+
+  void largeRecords() throws Exception {
+    sh("zfs set recordsize=1M atime=off $A/www");
+    write("$A/www/f", 4);
+    copy(a, b, 5 * MB);
+    handOver(a, b);
+    sh("echo x | dd of=/$B/www/f conv=notrunc");
+    copy(b, a, 2 * MB);
+    handOver(b, a);
+  }
+
+  /** The original remembers that it had some; its copy never saw one. */
+  void largeRecordsDeleted() throws Exception {
+    sh("zfs set recordsize=1M atime=off $A/www; zfs create $A/www/child");
+    write("$A/www/f", 2);
+    sh("cd /$A/www; cp f child; zpool sync a; rm f child/f");
+    copy(a, b, MB);
+    handOver(a, b);
+    sh("echo 2 >/$B/www/small");
+    copy(b, a, MB);
+    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    handOver(b, a);
+  }
+
+  /** The leader is lost in the middle of a stream, and comes back with what it alone has. */
+  void wayBack() throws Exception {
+    sh("zfs create $A/www/child");
+    write("$A/www/f", 2);
+    copy(a, b, 3 * MB);
+    GenerationName common = last;
+    write("$A/www/alone", 2);
+    snapshot(a);
+    cut(a, b, MB);
+    b.prepare(common, 2);
+    b.goLive(2);
+    a.takeDown(2);
+    a.shelve(2);
+    a.rewind(common, 2);
+    sh("echo 2 >/$B/www/child/g");
+    last = new GenerationName(1, last.number() + 1);
+    b.snapshot(last, common);
+    pull(b, a, MB);
+    sh("zfs set mountpoint=/$A/lost $A/copies/www.lost-2; zfs mount $A/copies/www.lost-2");
+    sh("test -s /$A/lost/alone");
+    a.drop("www.lost-2", false);
+    handOver(b, a);
+  }
+
+  void encrypted() throws Exception {
+    wayBack();
+    is("the copy's key", sh("zfs get -Ho value encryptionroot $B/copies/www"), "b/" + top);
+    sh("zfs create $B-plain");
+    fails(Reason.REFUSED, () -> pull(a, open("b/" + top + "-plain"), 9 * MB));
+    sh("zfs unmount $B; zfs unload-key $B");
+    fails(Reason.FAILED, () -> copy(a, b, MB));
+    sh("zfs load-key $B");
+    pull(a, b, MB);
+  }
+
+  void children() throws Exception {
+    sh("zfs create -p $A/www/old/deep; zfs create $A/www/deleted");
+    write("$A/www/old/deep/f", 2);
+    copy(a, b, 3 * MB);
+    GenerationName first = last;
+    sh("zfs rename $A/www/old $A/www/new; zfs destroy -r $A/www/deleted");
+    copy(a, b, MB);
+    b.prune(Set.of(first), Set.of());
+    is("left of the deleted one", sh("zfs list -Hro name $B | sed -n /gone/p"), "");
+    handOver(a, b);
+  }
+
+  void properties() throws Exception {
+    String get =
+        "zfs get -Ho value mountpoint,xattr,acltype,compression,atime,relatime,exec,setuid ";
+    sh("zfs set mountpoint=/mnt/$A xattr=sa acltype=posix compression=zstd relatime=on $A/www");
+    sh("zfs set exec=off setuid=off $A/www; zfs create -o atime=off $A/www/child");
+    sh("echo 1 >/mnt/$A/child/f");
+    String before = sh(get + "$A/www $A/www/child");
+    copy(a, b, MB);
+    is("copies that are mounted", sh("sed -n \"\\,^$B/,p\" /proc/mounts"), "");
+    handOver(a, b);
+    is("properties", sh(get + "$B/www $B/www/child"), before);
+    copy(b, a, MB);
+    handOver(b, a);
+    is("properties at home", sh(get + "$A/www $A/www/child"), before);
+  }
+
+  void foreignSnapshots() throws Exception {
+    copy(a, b, MB);
+    GenerationName held = last;
+    sh("zfs snapshot $B/copies/www@theirs; zfs hold backup $B/copies/www@" + held.snapshot());
+    sh("echo 1 >/$A/www/f");
+    copy(a, b, MB);
+    GenerationName free = last;
+    copy(a, b, MB);
+    b.prune(Set.of(held, free), Set.of());
+    is("kept", b.snapshots().stream().map(Snapshot::name).toList(), List.of(held, last));
+    sh("zfs list $B/copies/www@theirs");
+  }
+
+  void copyWritten() throws Exception {
+    write("$A/www/f", 2);
+    copy(a, b, 3 * MB);
+    sh("zfs set readonly=off mountpoint=/$B/look $B/copies/www; zfs mount $B/copies/www");
+    sh("echo 1 >/$B/look/g; zfs unmount $B/copies/www");
+    copy(a, b, MB);
+    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    handOver(a, b);
+  }
+
+  void full() throws Exception {
+    copy(a, b, MB);
+    sh("zfs set quota=2M $B");
+    write("$A/www/f", 12);
+    fails(Reason.FULL, () -> copy(a, b, 13 * MB));
+    sh("zfs set quota=none $B");
+    pull(a, b, 13 * MB);
+  }
+
+  /** By a plain program, and by a service in a sandbox. */
+  void inUse() throws Exception {
+    for (String how : List.of("", "unshare -m --propagation slave")) {
+      String pid = sh("cd /$A/www; " + how + " sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
+      try {
+        snapshot(a);
+        fails(Reason.BUSY, () -> a.takeDown(1));
+      } finally {
+        sh("kill " + pid + "; sleep 1");
+      }
+    }
+    a.takeDown(1);
+  }
+
+  /** Its mount is its own, and keeps nothing from being taken down. */
+  void container() throws Exception {
+    String pid = sh("cd /$A/www; unshare -m sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
+    try {
+      a.takeDown(1);
+      copy(a, b, MB);
+      sh("echo 1 >/proc/" + pid + "/cwd/late");
+      a.shelve(1);
+      sh("! touch /proc/" + pid + "/cwd/later");
+      b.prepare(last, 1);
+      b.goLive(1);
+      copy(b, a, MB);
+      is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    } finally {
+      sh("kill " + pid);
+    }
+  }
+
+  // -- steps --
+
+  private static DataDriver open(String top) throws IOException {
+    DataDriver driver =
+        Drivers.open(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
+    driver.check();
+    driver.recover(1);
+    return driver;
+  }
+
+  private long snapshot(DataDriver live) throws IOException {
+    GenerationName base = last;
+    last = new GenerationName(1, base == null ? 1 : base.number() + 1);
+    return live.snapshot(last, base);
+  }
+
+  private void copy(DataDriver from, DataDriver to, long mostBytes) throws IOException {
+    snapshot(from);
+    pull(from, to, mostBytes);
+  }
+
+  private void cut(DataDriver from, DataDriver to, long bytes) throws Exception {
+    fails(Reason.FAILED, () -> pull(from, to, bytes));
+    is("cut", sent > bytes, true);
+  }
+
+  private void pull(DataDriver from, DataDriver to, long mostBytes) throws IOException {
+    Offer offer = from.offer(last);
+    sent = 0;
+    to.pull(
+        last,
+        new Offer() {
+          @Override
+          public List<Part> parts() {
+            return offer.parts();
+          }
+
+          @Override
+          public void send(Request request, OutputStream into) throws IOException {
+            offer.send(request, breaking(into, mostBytes));
+          }
+        },
+        1);
+    List<Snapshot> all = from.snapshots();
+    is("whole", to.snapshots().contains(all.get(all.size() - 1)), true);
+  }
+
+  private OutputStream breaking(OutputStream into, long mostBytes) {
+    return new FilterOutputStream(into) {
+      @Override
+      public void write(byte[] bytes, int from, int length) throws IOException {
+        sent += length;
+        if (sent > mostBytes) {
+          throw new IOException("the line breaks after " + mostBytes + " bytes");
+        }
+        out.write(bytes, from, length);
+      }
+    };
+  }
+
+  private void handOver(DataDriver from, DataDriver to) throws Exception {
+    String before = files(from);
+    from.takeDown(1);
+    from.shelve(1);
+    String id = to.prepare(last, 1);
+    to.goLive(1);
+    is("live", to.liveId(), id);
+    is("files", files(to), before);
+  }
+
+  private String files(DataDriver live) throws Exception {
+    String set = live == a ? "$A/www" : "$B/www";
+    return sh("m=$(findmnt -no target " + set + "); find $m -type f -execdir cksum {} + | sort");
+  }
+
+  private void write(String file, int megabytes) throws Exception {
+    sh("head -c " + megabytes + "M /dev/urandom >/" + file);
+  }
+
+  private String sh(String commands) throws Exception {
+    String all = "A=a/" + top + " B=b/" + top + "; " + commands;
+    Process shell = new ProcessBuilder("sh", "-ec", all).redirectErrorStream(true).start();
+    String said = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    is(commands + ": " + said, shell.waitFor(), 0);
+    return said.strip();
+  }
+
+  private static void fails(Reason reason, Step step) throws Exception {
+    try {
+      step.run();
+    } catch (IOException e) {
+      is(e.getMessage(), DataException.reasonOf(e), reason);
+      return;
+    }
+    throw new AssertionError("succeeded, should be " + reason);
+  }
+
+  private static void is(String what, Object is, Object should) {
+    if (!Objects.equals(is, should)) {
+      throw new AssertionError(what + ": " + is + ", should be " + should);
+    }
+  }
+}
