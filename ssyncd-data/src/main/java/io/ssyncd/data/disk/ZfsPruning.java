@@ -4,6 +4,7 @@ import io.ssyncd.data.DataException;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -78,7 +79,13 @@ final class ZfsPruning {
         pool.zfs.run("bookmark", part.at(name), bookmark);
       }
     }
-    destroyUnlessHeld(tree.get(0).at(name));
+    List<String> done = new ArrayList<>();
+    for (ZfsPart part : tree) { // zfs-fuse does not descend from a snapshot that is not there
+      if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
+        destroyUnlessHeld(part.at(name));
+        done.add(part.name() + "/");
+      }
+    }
   }
 
   /** What a backup program or a running stream holds goes another time, and keeps nothing else. */
