@@ -35,7 +35,7 @@ class Program {
       new TreeMap<>(
           Map.of(
               Reason.FULL, Pattern.compile("out of space|No space left|quota exceeded"),
-              Reason.BUSY, Pattern.compile("(is|resource) busy"),
+              Reason.BUSY, Pattern.compile("(is|resource) busy|being held"),
               Reason.BASE_DIFFERS,
                   Pattern.compile(
                       "has been modified|match incremental source|cannot find parent subvolume|find"

@@ -43,6 +43,11 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public void check() throws IOException {
+    if (Mounts.areHidden()) {
+      throw DataException.refused(
+          "no other program would see what the daemon mounts: its unit needs data-zfs.conf,"
+              + " and no ReadWritePaths in another drop-in");
+    }
     String above = parent(pool.live);
     for (String needed : List.of(above, parent(pool.copies))) {
       if (!pool.exists(needed)) {
