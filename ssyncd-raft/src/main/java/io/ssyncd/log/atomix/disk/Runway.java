@@ -73,19 +73,27 @@ public final class Runway implements AutoCloseable {
     return leftTo > found.endsAt();
   }
 
-  /** The end of the last piece with anything in it; {@code from} if all is zero from there on. */
+  /**
+   * The end of the last piece with anything in it; {@code from} if all is zero from there on. Reads
+   * backwards: for who reads forwards the kernel reads ahead, in pieces of up to megabytes, and
+   * each sync of an entry would write one of these, see {@link #PAGE_BYTES}.
+   */
   private long endOfWhatIsLeft(Path file, long from) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
-    long end = from;
     try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
-      for (long at = from; in.read(read.clear(), at) > 0; at += read.limit()) {
-        read.flip();
-        if (!read.equals(zeros.clear().limit(read.limit()))) {
-          end = at + read.limit();
+      for (long end = in.size(); end > from; end -= read.limit()) {
+        read.clear().limit((int) Math.min(READ_BYTES, end - from));
+        while (read.hasRemaining()) {
+          if (in.read(read, end - read.remaining()) < 0) {
+            throw new IOException(file + " became shorter while it was read");
+          }
+        }
+        if (!read.flip().equals(zeros.clear().limit(read.limit()))) {
+          return end;
         }
       }
     }
-    return end;
+    return from;
   }
 
   private void use(long its, Path file, long endsAt) throws IOException {
