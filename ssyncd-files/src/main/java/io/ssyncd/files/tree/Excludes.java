@@ -4,17 +4,14 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What of a tree is left alone: what the configuration says, and what editors, sed, rsync and dpkg
- * make for a moment.
+ * What of a tree is left alone: what the configuration says, and what editors and dpkg keep beside
+ * a file. What sed and rsync write under a random name cannot be told from a user's file, such as
+ * {@code .env.local1}: it is open until it is renamed, and waited for as any such file is.
  *
  * <p>A pattern with a slash is a path from the tree's directory on, another one a name anywhere;
  * {@code *} and {@code ?} stand for no slash. Of a directory, all that is in it is left alone too.
  */
 final class Excludes {
-  /** Six letters or digits of mkstemp(3), and not a word such as "backup" or a month. */
-  private static final String RANDOM =
-      "(?![a-z]{6}$|[A-Z]{6}$|[0-9]{6}$|[A-Z][a-z]{5}$)[A-Za-z0-9]{6}";
-
   private static final Pattern TEMPORARY =
       Pattern.compile(
           String.join(
@@ -24,8 +21,6 @@ final class Excludes {
               ".+~", // vim, emacs, nano
               "#.*#", // emacs
               "\\.#.*", // emacs's lock, a link that leads nowhere
-              "sed" + RANDOM,
-              "\\..+\\." + RANDOM, // rsync
               ".*\\.dpkg-(new|tmp)"));
 
   private final List<Pattern> names;
