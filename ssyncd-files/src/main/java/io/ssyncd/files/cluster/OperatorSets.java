@@ -71,12 +71,15 @@ abstract class OperatorSets implements FileSets {
       return new SetStatus.MemberTree(
           member.name(), member.reachable(), 0, null, false, 0, "has not told that it has it");
     }
-    boolean equal =
-        its.whole() && its.live() == current && !its.reloaded().is(current, Progress.State.REFUSED);
-    String text =
-        equal || !its.text().isEmpty()
-            ? its.text()
-            : its.live() == current ? "was edited" : "is not there yet";
+    boolean holds = its.whole() && its.live() == current;
+    boolean equal = holds && its.reloaded().is(current, Progress.State.READY);
+    String text = its.text();
+    if (!equal && text.isEmpty()) {
+      text =
+          holds
+              ? "has not reloaded yet"
+              : its.live() == current ? "was edited" : "is not there yet";
+    }
     return new SetStatus.MemberTree(
         member.name(), member.reachable(), its.live(), its.digest(), equal, its.readMs(), text);
   }
