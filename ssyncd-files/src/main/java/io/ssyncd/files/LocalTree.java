@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,6 +66,11 @@ public interface LocalTree extends AutoCloseable {
    */
   Manifest collect(Manifest before, boolean force) throws IOException, RefusedException;
 
+  /** The same of what the last scan found, if no change has been told since; never by force. */
+  default Manifest collectScanned(Manifest before) throws IOException, RefusedException {
+    return collect(before, false);
+  }
+
   /**
    * The same of another directory, as if it were the live one.
    *
@@ -75,8 +81,17 @@ public interface LocalTree extends AutoCloseable {
   /** The contents that a version needs and this host has not. */
   Set<Hash> missing(Manifest next);
 
-  /** Writes a version beside the live tree, and checks it at the live one's path. */
-  void stage(long version, Manifest next) throws IOException, RefusedException;
+  /**
+   * Writes a version beside the live tree, and checks it at the live one's path.
+   *
+   * @param done hears again and again how many entries are written
+   */
+  void stage(long version, Manifest next, IntConsumer done) throws IOException, RefusedException;
+
+  /** The same, while nobody waits for a word of it. */
+  default void stage(long version, Manifest next) throws IOException, RefusedException {
+    stage(version, next, done -> {});
+  }
 
   /**
    * Puts a staged version in the place of the live tree. What was edited here and is in no version

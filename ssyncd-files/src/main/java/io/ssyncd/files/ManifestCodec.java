@@ -1,14 +1,20 @@
 package io.ssyncd.files;
 
 import io.ssyncd.session.Bytes;
+import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.security.DigestOutputStream;
+import java.security.MessageDigest;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Manifests as bytes: the same ones for equal trees, on every host. Big-endian, text as {@link
@@ -33,17 +39,21 @@ public final class ManifestCodec {
 
   /** Its bytes. */
   public static byte[] encode(Manifest manifest) {
-    return encode(manifest, true);
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    write(manifest, true, bytes);
+    return bytes.toByteArray();
   }
 
   /** What makes trees equal: all but the times at which files were changed. */
   public static Hash digest(Manifest manifest) {
-    return Hash.of(encode(manifest, false));
+    MessageDigest digest = Hash.digest();
+    write(manifest, false, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
+    return new Hash(Bytes.of(digest.digest()));
   }
 
-  private static byte[] encode(Manifest manifest, boolean times) {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (DataOutputStream out = new DataOutputStream(bytes)) {
+  private static void write(Manifest manifest, boolean times, OutputStream to) {
+    DataOutputStream out = new DataOutputStream(new BufferedOutputStream(to));
+    try {
       out.writeByte(VERSION);
       out.writeInt(manifest.entries().size());
       for (TreeEntry entry : manifest.entries()) {
@@ -60,10 +70,10 @@ public final class ManifestCodec {
           out.writeUTF(entry.target());
         }
       }
+      out.flush();
     } catch (IOException e) {
       throw new UncheckedIOException(e); // of text that is longer than a path may be
     }
-    return bytes.toByteArray();
   }
 
   /**
@@ -82,8 +92,9 @@ public final class ManifestCodec {
       throw new IOException("a manifest of " + count + " entries; the most are " + MAX_ENTRIES);
     }
     List<TreeEntry> entries = new ArrayList<>();
+    Map<String, String> names = new HashMap<>(); // ten thousand files belong to a few
     for (int i = 0; i < count; i++) {
-      entries.add(entry(in));
+      entries.add(entry(in, names));
     }
     if (in.available() > 0) {
       throw new IOException("a manifest with " + in.available() + " bytes too many");
@@ -96,7 +107,7 @@ public final class ManifestCodec {
     return new Manifest(entries);
   }
 
-  private static TreeEntry entry(DataInputStream in) throws IOException {
+  private static TreeEntry entry(DataInputStream in, Map<String, String> names) throws IOException {
     int code = in.readUnsignedByte();
     if (code < 1 || code > TreeEntry.Type.values().length) {
       throw new IOException("a manifest with an entry of type " + code);
@@ -104,8 +115,8 @@ public final class ManifestCodec {
     TreeEntry.Type type = TreeEntry.Type.values()[code - 1];
     String path = in.readUTF();
     int mode = in.readUnsignedShort();
-    String owner = in.readUTF();
-    String group = in.readUTF();
+    String owner = names.computeIfAbsent(in.readUTF(), name -> name);
+    String group = names.computeIfAbsent(in.readUTF(), name -> name);
     long modifiedMs = in.readLong();
     long size = 0;
     Hash hash = null;

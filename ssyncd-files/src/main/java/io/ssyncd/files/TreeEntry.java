@@ -1,5 +1,6 @@
 package io.ssyncd.files;
 
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,15 +34,16 @@ public record TreeEntry(
     LINK
   }
 
-  /** The same without its time. */
-  public TreeEntry timeless() {
-    return modifiedMs == 0
-        ? this
-        : new TreeEntry(path, type, mode, owner, group, 0, size, hash, target);
-  }
-
   /** Whether it is the same but for its time. */
   public boolean matches(@Nullable TreeEntry other) {
-    return other != null && timeless().equals(other.timeless());
+    return other != null
+        && path.equals(other.path)
+        && type == other.type
+        && mode == other.mode
+        && owner.equals(other.owner)
+        && group.equals(other.group)
+        && size == other.size
+        && Objects.equals(hash, other.hash)
+        && Objects.equals(target, other.target);
   }
 }

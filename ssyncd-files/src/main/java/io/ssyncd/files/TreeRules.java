@@ -6,7 +6,6 @@ import io.ssyncd.session.Bytes;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a tree may hold, and how much of it. Authors keep to it, and every member looks for itself:
@@ -41,13 +40,13 @@ public final class TreeRules {
     Set<String> directories = new HashSet<>(Set.of(""));
     int files = 0;
     long bytes = 0;
-    @Nullable Bytes before = null;
+    String before = "";
     for (TreeEntry entry : entries) {
       String path = entry.path();
-      Bytes order = checkPath(path);
-      unless(before == null || before.compareTo(order) < 0, path, "is out of its order");
+      checkPath(path);
+      unless(Manifest.order(before, path) < 0, path, "is out of its order");
       unless(directories.contains(parent(path)), path, "is in no directory");
-      before = order;
+      before = path;
       checkEntry(entry);
       if (entry.type() == Type.DIRECTORY) {
         directories.add(path);
@@ -73,10 +72,9 @@ public final class TreeRules {
     }
   }
 
-  /** Looks at a path alone, and returns its bytes. */
-  public static Bytes checkPath(String path) throws RefusedException {
-    Bytes bytes = Bytes.utf8(path);
-    if (bytes.length() > MOST_PATH_BYTES) {
+  /** Looks at a path alone. */
+  public static void checkPath(String path) throws RefusedException {
+    if (isLonger(path, MOST_PATH_BYTES)) {
       throw new RefusedException(
           Reason.BOUND, path.substring(0, 60) + "... has more than " + MOST_PATH_BYTES + " bytes");
     }
@@ -90,7 +88,6 @@ public final class TreeRules {
       unless(!part.isEmpty() && !part.equals(".") && !part.equals(".."), path, "is no plain path");
       unless(!part.equals(OWN), path, "is ssyncd's own");
     }
-    return bytes;
   }
 
   private static void checkEntry(TreeEntry entry) throws RefusedException {
@@ -104,7 +101,7 @@ public final class TreeRules {
     unless((entry.type() == Type.LINK) == (target != null), path, "leads nowhere, or is no link");
     unless(target == null || isText(target), path, "leads to what is no path");
     checkSize(path, entry.size());
-    if (target != null && Bytes.utf8(target).length() > MOST_PATH_BYTES) {
+    if (target != null && isLonger(target, MOST_PATH_BYTES)) {
       throw new RefusedException(Reason.BOUND, path + " has too long a target");
     }
   }
@@ -168,11 +165,21 @@ public final class TreeRules {
   }
 
   private static boolean isName(String name) {
-    return isText(name) && Bytes.utf8(name).length() <= MOST_NAME_BYTES;
+    return isText(name) && !isLonger(name, MOST_NAME_BYTES);
   }
 
   private static boolean isText(String text) {
-    return !text.isEmpty() && text.chars().noneMatch(Character::isISOControl);
+    for (int at = 0; at < text.length(); at++) {
+      if (Character.isISOControl(text.charAt(at))) {
+        return false;
+      }
+    }
+    return !text.isEmpty();
+  }
+
+  /** No char takes more than three bytes. */
+  private static boolean isLonger(String text, int mostBytes) {
+    return 3 * text.length() > mostBytes && Bytes.utf8(text).length() > mostBytes;
   }
 
   private static void unless(boolean good, String path, String text) throws RefusedException {

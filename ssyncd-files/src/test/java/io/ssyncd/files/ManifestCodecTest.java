@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class ManifestCodecTest {
@@ -38,6 +40,16 @@ class ManifestCodecTest {
         .isNotEqualTo(ManifestCodec.digest(new Manifest(List.of(file("b.cfg", 7)))));
     assertThat(ManifestCodec.encode(touched))
         .isNotEqualTo(ManifestCodec.encode(new Manifest(List.of(file("a.cfg", 8)))));
+  }
+
+  /** Java's own order has what is beyond U+FFFF before U+E000. */
+  @Test
+  void pathsAreOrderedAsTheirBytes() throws IOException {
+    List<String> paths = List.of("a", "a.cfg", "ä", "\uFB01", "😀", "😁");
+    Manifest tree = Manifest.of(Set.copyOf(paths).stream().map(path -> file(path, 0)).toList());
+    assertThat(tree.byPath().keySet()).containsExactlyElementsOf(paths);
+    assertThat(paths).map(Bytes::utf8).isSorted();
+    assertThat(ManifestCodec.decode(ManifestCodec.encode(tree))).isEqualTo(tree);
   }
 
   @Test

@@ -88,13 +88,11 @@ final class Answers {
     ByteBuffer answer = ByteBuffer.allocate(Question.CHUNK_BYTES);
     for (Hash hash : wanted) {
       int most = answer.remaining() - Short.BYTES;
-      if (most < 0 || answer.position() > 0 && !shared.contents().blobs().has(hash)) {
+      long size = shared.contents().blobs().size(hash);
+      if (size > most || size < 0 && answer.position() > 0) {
         break; // another member may have the rest
       }
-      byte[] its = shared.contents().blobs().read(hash, 0, most + 1);
-      if (its.length > most) {
-        break;
-      }
+      byte[] its = shared.contents().blobs().read(hash, 0, most);
       answer.putShort((short) its.length).put(its);
     }
     return Arrays.copyOf(answer.array(), answer.position());

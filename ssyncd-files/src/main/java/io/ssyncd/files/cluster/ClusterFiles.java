@@ -75,6 +75,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
 
   @Override
   public void start(ClusterLink link) {
+    contents.blobs().giveWayTo(new Traffic(link.table(), System::nanoTime));
     HostSets now = new HostSets(trees, directory, table, contents, link, tuning);
     configured.forEach(now::add);
     LeaderLoop leader = new LeaderLoop(now, loop);

@@ -5,7 +5,6 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.SetVersion;
-import io.ssyncd.files.TreeEntry;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.util.HashSet;
@@ -74,13 +73,11 @@ final class Contents {
       throw new IOException("the manifest " + manifest + " is not here");
     }
     Manifest read = ManifestCodec.decode(blobs.read(manifest, 0, (int) size));
-    Set<Hash> contents = new HashSet<>();
-    for (TreeEntry entry : read.entries()) {
-      if (entry.hash() != null) {
-        contents.add(entry.hash());
-      }
-    }
-    Named named = new Named(read, ManifestCodec.digest(read), contents);
+    return remember(manifest, read);
+  }
+
+  private Named remember(Hash manifest, Manifest read) {
+    Named named = new Named(read, ManifestCodec.digest(read), read.contents());
     synchronized (loaded) {
       loaded.put(manifest, named);
     }
@@ -98,11 +95,13 @@ final class Contents {
       throws IOException, E {
     return this.<Hash, E>adding(
         () -> {
-          byte[] bytes = ManifestCodec.encode(tree.run());
+          Manifest manifest = tree.run();
+          byte[] bytes = ManifestCodec.encode(manifest);
           Hash hash = Hash.of(bytes);
           if (!blobs.has(hash)) {
             blobs.put(hash, new ByteArrayInputStream(bytes));
           }
+          Named unused = remember(hash, manifest);
           pin(set, use, hash);
           return hash;
         });

@@ -6,7 +6,6 @@ import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.SetVersion.State;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +64,7 @@ final class Edits {
       underWay = true;
       CompletableFuture<SetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> published(digest, version, error));
-      publishing.publish(Optional.empty(), "", false, false, done);
+      publishing.publishScanned(done);
     }
   }
 

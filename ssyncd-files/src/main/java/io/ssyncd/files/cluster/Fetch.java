@@ -47,7 +47,9 @@ final class Fetch {
 
   /** A manifest, from this host's disk or another's; {@code first} is asked before others. */
   Contents.Named manifest(String set, Hash manifest, String first) throws IOException {
-    bring(set, manifest, List.of(manifest), first, left -> {});
+    if (!contents.blobs().has(manifest)) {
+      int unused = bringFirst(set, manifest, List.of(manifest), first, null);
+    }
     return contents.load(manifest);
   }
 
@@ -60,15 +62,11 @@ final class Fetch {
   void bring(String set, Hash manifest, Collection<Hash> wanted, String first, IntConsumer left)
       throws IOException {
     Writing writing = new Writing();
-    bring(set, manifest, missing(wanted), first, left, writing);
+    bring(set, manifest, contents.blobs().missing(wanted), first, left, writing);
     writing.end();
     if (writing.failed) { // what one member had may be damaged: then each is asked in turn
-      bring(set, manifest, missing(wanted), first, left, null);
+      bring(set, manifest, contents.blobs().missing(wanted), first, left, null);
     }
-  }
-
-  private List<Hash> missing(Collection<Hash> wanted) {
-    return wanted.stream().filter(hash -> !contents.blobs().has(hash)).toList();
   }
 
   private void bring(

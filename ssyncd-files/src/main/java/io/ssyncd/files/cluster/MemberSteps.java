@@ -218,7 +218,8 @@ final class MemberSteps {
   /** A disk that does not take it will not do so in a minute, for which all would wait. */
   private void stage(long number, Manifest next) throws IOException, RefusedException {
     try {
-      tree.stage(number, next);
+      int fetched = next.entries().size() + 1;
+      tree.stage(number, next, written -> working(number, fetched + written));
       unwritten = 0;
     } catch (InterruptedIOException e) {
       throw e;

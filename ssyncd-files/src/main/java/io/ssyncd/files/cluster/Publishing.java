@@ -41,6 +41,12 @@ final class Publishing {
   /** A request that begins anew after the version that was on its way. */
   private record Waiting(long after, Runnable again, CompletableFuture<SetVersion> done) {}
 
+  /** Makes a tree ready for others. */
+  @FunctionalInterface
+  private interface Collecting {
+    Manifest after(Manifest before) throws IOException, RefusedException;
+  }
+
   /**
    * Runs what comes later by {@code onSet}.
    *
@@ -67,7 +73,26 @@ final class Publishing {
       boolean dryRun,
       boolean force,
       CompletableFuture<SetVersion> done) {
-    Runnable again = () -> publish(from, note, dryRun, force, done);
+    Collecting collecting =
+        before ->
+            from.isPresent()
+                ? tree.collect(from.get(), before, force)
+                : tree.collect(before, force);
+    publish(collecting, from.isEmpty(), note, dryRun, done);
+  }
+
+  /** The same of the edits that the last scan found. */
+  void publishScanned(CompletableFuture<SetVersion> done) {
+    publish(tree::collectScanned, true, "", false, done);
+  }
+
+  private void publish(
+      Collecting collecting,
+      boolean live,
+      String note,
+      boolean dryRun,
+      CompletableFuture<SetVersion> done) {
+    Runnable again = () -> publish(collecting, live, note, dryRun, done);
     try {
       Versions now = open(again, done);
       if (now == null) {
@@ -80,22 +105,15 @@ final class Publishing {
               ? null
               : shared.fetch().manifest(name, current.manifest(), current.author());
       Manifest before = held == null ? Manifest.EMPTY : held.manifest();
-      Hash manifest =
-          contents.keep(
-              name,
-              "published",
-              () ->
-                  from.isPresent()
-                      ? tree.collect(from.get(), before, force)
-                      : tree.collect(before, force));
+      Hash manifest = contents.keep(name, "published", () -> collecting.after(before));
       if (current != null
           && held != null
           && !dryRun
           && held.digest().equals(contents.load(manifest).digest())
-          && (from.isEmpty() || held.digest().equals(ManifestCodec.digest(tree.read())))) {
+          && (live || held.digest().equals(ManifestCodec.digest(tree.read())))) {
         done.complete(current);
       } else {
-        proposals.add(now.newest(), manifest, from.isEmpty());
+        proposals.add(now.newest(), manifest, live);
         propose(now, manifest, note, dryRun, again, done);
       }
     } catch (RefusedException e) {

@@ -11,6 +11,7 @@ import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -46,10 +47,11 @@ final class Collector {
 
   /** Keeps what was read a moment ago. */
   void keep(Path root, Manifest read) throws IOException, RefusedException {
+    Set<Hash> missing = new HashSet<>(blobs.missing(read.contents()));
     try (OpenTree tree = new OpenTree(root, Steps.UNHEARD)) {
       for (TreeEntry entry : read.entries()) {
         Hash hash = entry.hash();
-        if (hash != null && !blobs.has(hash)) {
+        if (hash != null && missing.remove(hash)) {
           keep(tree, entry.path(), hash);
         }
       }

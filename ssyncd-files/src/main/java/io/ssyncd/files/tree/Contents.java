@@ -9,7 +9,16 @@ import java.security.MessageDigest;
 
 /** Bytes on their way, and what they turn out to be. */
 final class Contents {
+  /** One for each of ten thousand files would keep the garbage collector busy. */
+  private static final ThreadLocal<ByteBuffer> PIECE =
+      ThreadLocal.withInitial(() -> ByteBuffer.allocate(64 * 1024));
+
   private Contents() {}
+
+  /** This thread's buffer, with an array; for one file at a time. */
+  static ByteBuffer piece() {
+    return PIECE.get();
+  }
 
   static void write(WritableByteChannel to, ByteBuffer bytes) throws IOException {
     while (bytes.hasRemaining()) {

@@ -18,11 +18,16 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,8 +42,8 @@ public final class DiskBlobs implements Blobs {
   private static final Logger log = LoggerFactory.getLogger(DiskBlobs.class);
 
   private static final String UNFINISHED = ".new";
-  private static final int PIECE_BYTES = 64 * 1024;
 
+  final Pace pace = new Pace();
   private final Path directory;
   private final long leastFree;
   private final ReentrantLock lock = new ReentrantLock();
@@ -85,8 +90,28 @@ public final class DiskBlobs implements Blobs {
   }
 
   @Override
+  public void giveWayTo(BooleanSupplier traffic) {
+    pace.giveWayTo(traffic);
+  }
+
+  @Override
   public boolean has(Hash hash) {
     return size(hash) >= 0;
+  }
+
+  /** One look at the directory costs a tenth of one at each file. */
+  @Override
+  public List<Hash> missing(Collection<Hash> some) {
+    String[] names = some.isEmpty() ? null : directory.toFile().list();
+    Set<String> there = names == null ? Set.of() : new HashSet<>(Arrays.asList(names));
+    List<Hash> missing = new ArrayList<>();
+    for (Hash hash : some) {
+      pace.giveWay();
+      if (!there.contains(hash.toString()) || !whole.contains(hash) && !has(hash)) {
+        missing.add(hash);
+      }
+    }
+    return missing;
   }
 
   @Override
@@ -109,7 +134,7 @@ public final class DiskBlobs implements Blobs {
     lock.lock();
     try (FileChannel from = FileChannel.open(file(hash), StandardOpenOption.READ)) {
       MessageDigest digest = Hash.digest();
-      ByteBuffer piece = ByteBuffer.allocate(PIECE_BYTES);
+      ByteBuffer piece = Contents.piece();
       while (from.read(piece.clear()) > 0) {
         digest.update(piece.flip());
       }
@@ -132,9 +157,6 @@ public final class DiskBlobs implements Blobs {
 
   @Override
   public void put(Hash promised, InputStream from) throws IOException {
-    if (has(promised)) {
-      return;
-    }
     begin();
     Path next = directory.resolve(promised + "." + number.incrementAndGet() + UNFINISHED);
     try {
@@ -146,14 +168,15 @@ public final class DiskBlobs implements Blobs {
       } finally {
         lock.unlock();
       }
-    } finally {
+    } catch (IOException | RuntimeException e) {
       Files.deleteIfExists(next);
+      throw e;
     }
   }
 
   private void write(Path next, Hash promised, InputStream from) throws IOException {
     MessageDigest digest = Hash.digest();
-    byte[] piece = new byte[PIECE_BYTES];
+    byte[] piece = Contents.piece().array();
     long length = 0;
     try (FileChannel to = OwnFiles.create(next)) {
       for (int read = from.read(piece); read >= 0; read = from.read(piece)) {
@@ -166,6 +189,7 @@ public final class DiskBlobs implements Blobs {
         }
         digest.update(piece, 0, read);
         Contents.write(to, ByteBuffer.wrap(piece, 0, read));
+        pace.wrote(directory, read);
       }
     }
     if (!Contents.is(digest, promised)) {
@@ -193,10 +217,8 @@ public final class DiskBlobs implements Blobs {
 
   @Override
   public byte[] read(Hash hash, long offset, int most) throws IOException {
-    if (!has(hash)) {
-      throw new NoSuchFileException(file(hash).toString());
-    }
-    try (FileChannel from = FileChannel.open(file(hash), StandardOpenOption.READ)) {
+    pace.giveWay();
+    try (FileChannel from = open(hash)) {
       long rest = Math.max(0, from.size() - offset);
       ByteBuffer piece = ByteBuffer.allocate((int) Math.min(most, rest));
       while (piece.hasRemaining()) {
@@ -206,6 +228,14 @@ public final class DiskBlobs implements Blobs {
       }
       return piece.array();
     }
+  }
+
+  /** Opens one that is whole. */
+  FileChannel open(Hash hash) throws IOException {
+    if (!isWhole(hash)) {
+      throw new NoSuchFileException(file(hash).toString());
+    }
+    return FileChannel.open(file(hash), StandardOpenOption.READ);
   }
 
   @Override

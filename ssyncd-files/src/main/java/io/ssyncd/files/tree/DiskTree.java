@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -63,7 +64,7 @@ public final class DiskTree implements LocalTree {
     this.steps = steps;
     this.own = set.path().resolve(TreeRules.OWN);
     this.excludes = new Excludes(set.exclude());
-    this.reader = new TreeReader(set.path(), set.path(), excludes);
+    this.reader = new TreeReader(set.path(), set.path(), excludes, blobs.pace);
     this.watch = new TreeWatch(set.path(), excludes, set.settle(), nanos);
     this.programs = new Programs(set);
     this.aside = new Aside(own, steps);
@@ -149,7 +150,22 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public Manifest collect(Manifest before, boolean force) throws IOException, RefusedException {
-    Manifest next = read();
+    return collectLive(read(), before, force);
+  }
+
+  @Override
+  public Manifest collectScanned(Manifest before) throws IOException, RefusedException {
+    Found last = current();
+    return collectLive(last == null ? read() : last.manifest(), before, false);
+  }
+
+  /** What was found last, if no change has been told since. */
+  private @Nullable Found current() {
+    return watch.hasNews() ? null : found;
+  }
+
+  private Manifest collectLive(Manifest next, Manifest before, boolean force)
+      throws IOException, RefusedException {
     collect(set.path(), next, before, force);
     check(next);
     checked = next;
@@ -159,7 +175,8 @@ public final class DiskTree implements LocalTree {
   @Override
   public Manifest collect(Path from, Manifest before, boolean force)
       throws IOException, RefusedException {
-    Manifest next = new TreeReader(from, set.path(), excludes).read(true, Set.of()).manifest();
+    Manifest next =
+        new TreeReader(from, set.path(), excludes, blobs.pace).read(true, Set.of()).manifest();
     collect(from, next, before, force);
     check(next);
     return next;
@@ -197,18 +214,12 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public Set<Hash> missing(Manifest next) {
-    Set<Hash> missing = new LinkedHashSet<>();
-    for (TreeEntry entry : next.entries()) {
-      Hash hash = entry.hash();
-      if (hash != null && !blobs.has(hash)) {
-        missing.add(hash);
-      }
-    }
-    return missing;
+    return new LinkedHashSet<>(blobs.missing(next.contents()));
   }
 
   @Override
-  public void stage(long version, Manifest next) throws IOException, RefusedException {
+  public void stage(long version, Manifest next, IntConsumer done)
+      throws IOException, RefusedException {
     boolean ready = next.equals(checked);
     checked = null;
     if (ready) {
@@ -217,17 +228,17 @@ public final class DiskTree implements LocalTree {
     TreeRules.check(next.entries());
     TreeRules.checkLinks(next.entries(), set.path().toString());
     TreeReader.checkNames(next);
-    // What a switch replaces it looks at itself.
-    Found last = found;
-    Found live =
-        last != null && !watch.hasNews() ? last : reader.read(false, marks.live().abandoned());
+    Found live = current();
+    if (live == null) {
+      live = reader.read(false, marks.live().abandoned());
+    }
     live.checkReplaceable();
     blobs.checkRoom(set.path(), next);
     switching.makeOwn();
     new Owners().check(next, own);
     StagedTree staged = staged(version);
     try {
-      staged.fill(next, live, programs);
+      staged.fill(next, live, programs, done);
       blobs.sync();
       NativeFiles.sync(own);
     } catch (IOException | RefusedException e) {
@@ -248,14 +259,17 @@ public final class DiskTree implements LocalTree {
   @Override
   public boolean switchTo(long version, Manifest next, @Nullable Manifest before)
       throws IOException {
+    // The way back to the version that is live is there to undo edits, also those nobody told.
+    Found last = version == live() ? null : current();
     found = null;
-    return switching.go(version, next, before);
+    return switching.go(version, next, before, last);
   }
 
   @Override
   public void acknowledge(long version, Manifest ours) throws IOException {
+    Found last = current();
     found = null;
-    switching.acknowledge(version, ours);
+    switching.acknowledge(version, ours, last);
   }
 
   @Override

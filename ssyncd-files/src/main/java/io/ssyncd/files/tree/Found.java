@@ -31,6 +31,7 @@ final class Found {
   final Set<String> abandoned;
   private @Nullable RefusedException objection;
   private @Nullable RefusedException obstacle;
+  private @Nullable Manifest manifest;
   private int files;
   private int directories;
   private long bytes;
@@ -104,8 +105,11 @@ final class Found {
     if (objection != null) {
       throw objection;
     }
-    Manifest manifest = Manifest.of(entries.values());
-    TreeRules.check(manifest.entries());
+    if (manifest == null) {
+      Manifest all = Manifest.of(entries.values());
+      TreeRules.check(all.entries());
+      manifest = all;
+    }
     return manifest;
   }
 }

@@ -62,12 +62,12 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
       for (String each : abandoned) {
         out.writeUTF(each);
       }
-      out.write(ManifestCodec.encode(manifest));
     }
     Path next = file.resolveSibling(file.getFileName() + ".new");
     steps.next("write " + next.getFileName());
     try (FileChannel to = OwnFiles.create(next)) {
       Contents.write(to, ByteBuffer.wrap(bytes.toByteArray()));
+      Contents.write(to, ByteBuffer.wrap(ManifestCodec.encode(manifest)));
       to.force(true);
     }
     steps.next("write " + file.getFileName());

@@ -35,6 +35,9 @@ final class NativeFiles {
     /** {@code man 2 syncfs}. */
     int syncfs(int fd);
 
+    /** {@code man 2 sched_yield}; it always succeeds. */
+    int sched_yield();
+
     /** {@code man 2 close}. */
     int close(int fd);
   }
@@ -96,6 +99,11 @@ final class NativeFiles {
     } finally {
       LIBC.close(fd);
     }
+  }
+
+  /** As {@link Thread#yield}, during which Java 17 cannot begin a garbage collection. */
+  static void yieldProcessor() {
+    LIBC.sched_yield();
   }
 
   private static int error() {

@@ -25,6 +25,7 @@ import java.security.MessageDigest;
 import java.util.HashSet;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 final class StagedTree {
   /** Where each thing is made, in the directory above. */
   static final String MADE = "made";
-
-  private static final int PIECE_BYTES = 1024 * 1024;
 
   private final Path own;
   private final Path root;
@@ -55,16 +54,20 @@ final class StagedTree {
   /**
    * Holds of a version what the live tree has not. If there is a check, it sees the whole version.
    *
+   * @param done hears how many entries it has written
    * @throws RefusedException if the check says no
    */
-  void fill(Manifest next, Found live, Programs programs) throws IOException, RefusedException {
+  void fill(Manifest next, Found live, Programs programs, IntConsumer done)
+      throws IOException, RefusedException {
     begin(live);
     boolean whole = programs.haveCheck();
     Set<String> same = new HashSet<>(); // nobody needs them on disk, once all was checked
+    int written = 0;
     for (TreeEntry entry : next.entries()) {
       boolean differs = !entry.matches(live.entries.get(entry.path()));
       if (whole || differs && entry.type() != Type.DIRECTORY) {
         write(entry);
+        done.accept(++written);
       }
       if (!differs && entry.type() != Type.DIRECTORY) {
         same.add(entry.path());
@@ -149,14 +152,13 @@ final class StagedTree {
   private void copy(TreeEntry entry) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
     MessageDigest digest = Hash.digest();
-    try (FileChannel to = OwnFiles.create(made)) {
-      long at = 0;
-      byte[] piece = blobs.read(hash, at, PIECE_BYTES);
-      while (piece.length > 0) {
-        digest.update(piece);
-        Contents.write(to, ByteBuffer.wrap(piece));
-        at += piece.length;
-        piece = piece.length < PIECE_BYTES ? new byte[0] : blobs.read(hash, at, PIECE_BYTES);
+    try (FileChannel from = blobs.open(hash);
+        FileChannel to = OwnFiles.create(made)) {
+      ByteBuffer piece = Contents.piece();
+      while (from.read(piece.clear()) > 0) {
+        digest.update(piece.flip());
+        Contents.write(to, piece.rewind());
+        blobs.pace.wrote(own, piece.limit());
       }
     }
     if (!Contents.is(digest, hash)) {

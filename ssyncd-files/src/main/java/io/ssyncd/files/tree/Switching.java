@@ -60,15 +60,17 @@ final class Switching {
    * Goes to a version, from wherever the tree is.
    *
    * @param before what the tree was, where edits begin; null for the version that it is at
+   * @param found what is there, if that is known: what a switch replaces it looks at itself
    * @return whether something was put aside
    */
-  boolean go(long version, Manifest next, @Nullable Manifest before) throws IOException {
+  boolean go(long version, Manifest next, @Nullable Manifest before, @Nullable Found found)
+      throws IOException {
     Mark held = marks.live();
     Manifest unfinished = marks.journal().orElse(Mark.NONE).manifest();
     Mark coming = new Mark(version, held.abandoned(), next);
     makeOwn();
     marks.begin(coming);
-    return go(coming, List.of(before == null ? held.manifest() : before, unfinished));
+    return go(coming, List.of(before == null ? held.manifest() : before, unfinished), found);
   }
 
   /** Ends what was begun before a crash. */
@@ -80,16 +82,16 @@ final class Switching {
     Mark coming = marks.journal().orElse(null);
     if (coming != null) {
       log.info("{}: the switch to version {} is ended", set.name(), coming.version());
-      boolean unused = go(coming, List.of(marks.live().manifest()));
+      boolean unused = go(coming, List.of(marks.live().manifest()), null);
     }
   }
 
-  private boolean go(Mark next, List<Manifest> before) throws IOException {
+  private boolean go(Mark next, List<Manifest> before, @Nullable Found found) throws IOException {
     StagedTree staged = new StagedTree(own, next.version(), blobs, steps);
     Switch way;
     try (OpenTree tree = new OpenTree(set.path(), steps);
         OpenTree home = new OpenTree(own, steps)) {
-      Found live = reader.read(false, next.abandoned());
+      Found live = found == null ? reader.read(false, next.abandoned()) : found;
       way = new Switch(set.path(), live, next, before, staged, aside, tree, home);
       way.run();
     } catch (RefusedException e) {
@@ -110,10 +112,10 @@ final class Switching {
   }
 
   /** Times become those of the other members, which know milliseconds. */
-  void acknowledge(long version, Manifest ours) throws IOException {
+  void acknowledge(long version, Manifest ours, @Nullable Found found) throws IOException {
     Mark next = new Mark(version, marks.live().abandoned(), ours);
     try (OpenTree tree = new OpenTree(set.path(), steps)) {
-      Found live = reader.read(false, next.abandoned());
+      Found live = found == null ? reader.read(false, next.abandoned()) : found;
       for (TreeEntry entry : ours.entries()) {
         Stat is = live.stats.get(entry.path());
         if (is != null && entry.equals(live.entries.get(entry.path()))) {

@@ -45,21 +45,23 @@ final class TreeReader {
   private final Path root;
   private final String home;
   private final Excludes excludes;
+  private final Pace pace;
   private final Map<String, Known> known = new HashMap<>();
-  private final Map<String, String> names = new HashMap<>();
-  private final ByteBuffer piece = ByteBuffer.allocate(64 * 1024);
+  private final Map<Integer, String> users = new HashMap<>();
+  private final Map<Integer, String> groups = new HashMap<>();
 
-  private record Known(Stat stat, Hash hash) {}
+  private record Known(Stat stat, TreeEntry entry) {}
 
   /**
    * Of a directory that may not be there yet.
    *
    * @param home where the tree is at home, as links name it
    */
-  TreeReader(Path root, Path home, Excludes excludes) {
+  TreeReader(Path root, Path home, Excludes excludes, Pace pace) {
     this.root = root;
     this.home = home.toString();
     this.excludes = excludes;
+    this.pace = pace;
   }
 
   /**
@@ -74,7 +76,8 @@ final class TreeReader {
     if (all) {
       known.clear();
     }
-    names.clear();
+    users.clear();
+    groups.clear();
     try {
       Path real = root.toRealPath();
       Found found = new Found(Stat.of(real), Mounts.below(real), abandoned);
@@ -94,7 +97,11 @@ final class TreeReader {
   private void readAll(SecureDirectoryStream<Path> in, String above, Found found)
       throws IOException {
     for (Path file : in) {
+      pace.giveWay();
       String path = above + file.getFileName();
+      if (isAsKnown(file, path, found)) {
+        continue;
+      }
       boolean named = isText(file);
       if (found.isOver() || file.endsWith(TreeRules.OWN)) {
         continue;
@@ -107,6 +114,24 @@ final class TreeReader {
         readSafely(in, file, path, found);
       }
     }
+  }
+
+  /** Adds a file that is as it was, and whose owners have the names that they had. */
+  private boolean isAsKnown(Path file, String path, Found found) throws IOException {
+    Known before = known.get(path);
+    try {
+      if (before == null
+          || found.isOver()
+          || !before.stat().equals(Stat.of(file))
+          || !before.entry().owner().equals(name(users, "owner", before.stat().uid(), file))
+          || !before.entry().group().equals(name(groups, "group", before.stat().gid(), file))) {
+        return false;
+      }
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+    found.add(before.entry(), before.stat());
+    return true;
   }
 
   private void readSafely(SecureDirectoryStream<Path> in, Path file, String path, Found found)
@@ -127,11 +152,7 @@ final class TreeReader {
     Stat stat = Stat.of(file);
     switch (stat.kind()) {
       case Stat.DIRECTORY -> readDirectory(in, file, path, stat, found);
-      case Stat.FILE -> {
-        TreeRules.checkSize(path, stat.size());
-        Hash hash = hash(in, file, path, stat, found);
-        found.add(entry(Type.FILE, file, path, stat, hash, null), stat);
-      }
+      case Stat.FILE -> readFile(in, file, path, stat, found);
       case Stat.LINK -> {
         String target = Files.readSymbolicLink(file).toString();
         if (TreeRules.leadsOut(home, path, target)) {
@@ -162,29 +183,29 @@ final class TreeReader {
     }
   }
 
-  /** The hash of a file's contents; says so if they are not whole yet. */
-  private Hash hash(SecureDirectoryStream<Path> in, Path file, String path, Stat stat, Found found)
-      throws IOException {
-    Known before = known.get(path);
-    if (before != null && before.stat().equals(stat)) {
-      return before.hash();
-    }
+  /** Says so if its contents are not whole yet. */
+  private void readFile(
+      SecureDirectoryStream<Path> in, Path file, String path, Stat stat, Found found)
+      throws IOException, RefusedException {
+    TreeRules.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.digest();
+    ByteBuffer piece = Contents.piece();
     try (SeekableByteChannel from =
         in.newByteChannel(
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
       while (from.position() <= TreeRules.MOST_FILE_BYTES && from.read(piece.clear()) > 0) {
         digest.update(piece.flip());
+        pace.giveWay();
       }
     }
-    Hash hash = Contents.hash(digest);
+    TreeEntry entry = entry(Type.FILE, file, path, stat, Contents.hash(digest), null);
     if (NativeFiles.isBeingWritten(file) || !Stat.of(file).equals(stat)) {
       found.object(new RefusedException(Reason.BUSY, path + " is still being written"));
     } else if (stat.isSettled(nowMs)) {
-      known.put(path, new Known(stat, hash));
+      known.put(path, new Known(stat, entry));
     }
-    return hash;
+    found.add(entry, stat);
   }
 
   private TreeEntry entry(
@@ -195,8 +216,8 @@ final class TreeReader {
         path,
         type,
         type == Type.LINK ? 0777 : stat.permissions(),
-        name(file, "owner", stat.uid()),
-        name(file, "group", stat.gid()),
+        name(users, "owner", stat.uid(), file),
+        name(groups, "group", stat.gid(), file),
         isFile ? stat.modifiedMs() : 0,
         isFile ? stat.size() : 0,
         hash,
@@ -204,12 +225,13 @@ final class TreeReader {
   }
 
   /** Asks the user database once a reading for each. */
-  private String name(Path file, String what, int id) throws IOException {
-    String name = names.get(what + id);
+  private String name(Map<Integer, String> names, String what, int id, Path file)
+      throws IOException {
+    String name = names.get(id);
     if (name == null) {
       Object principal = Files.getAttribute(file, "unix:" + what, LinkOption.NOFOLLOW_LINKS);
       name = ((Principal) principal).getName();
-      names.put(what + id, name);
+      names.put(id, name);
     }
     return name;
   }

@@ -24,6 +24,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,6 +66,9 @@ final class FakeHost {
   synchronized void edit(String path, String text) {
     live.put(path, text);
     edited = true;
+    if (journal != null) { // as on a disk, whoever ends the switch puts it aside
+      aside.add(new TreeMap<>(Map.of(path, text)));
+    }
   }
 
   synchronized SortedMap<String, String> live() {
@@ -258,6 +263,9 @@ final class FakeHost {
     }
 
     @Override
+    public void giveWayTo(BooleanSupplier traffic) {}
+
+    @Override
     public void onChange(Runnable news) {}
 
     @Override
@@ -316,7 +324,8 @@ final class FakeHost {
     }
 
     @Override
-    public void stage(long number, Manifest next) throws IOException, RefusedException {
+    public void stage(long number, Manifest next, IntConsumer done)
+        throws IOException, RefusedException {
       synchronized (FakeHost.this) {
         step("stage");
         if (!missing(next).isEmpty()) {

@@ -63,7 +63,7 @@ class ConvergeTest {
   /** Of what is there, whatever its watch knows. */
   private static Hash digest(TestHost host) throws Exception {
     Excludes excludes = new Excludes(host.set().exclude());
-    TreeReader reader = new TreeReader(host.etc, host.etc, excludes);
+    TreeReader reader = new TreeReader(host.etc, host.etc, excludes, new Pace());
     return ManifestCodec.digest(reader.read(true, Set.of()).manifest());
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
@@ -18,8 +19,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -198,6 +201,68 @@ class DiskTreeTest {
       refuses(Reason.BUSY, "half", one::collect);
     }
     assertThat(one.collect().byPath()).containsOnlyKeys("half");
+  }
+
+  /** A scan after which the watch has nothing to tell. */
+  private static void scanUntilQuiet(TestHost host) throws Exception {
+    host.tree().scan(false);
+    await("the scan after the watches were set")
+        .atMost(30, TimeUnit.SECONDS)
+        .until(host.tree()::isDue);
+    host.tree().scan(false);
+  }
+
+  /** The kernel tells nothing of what is written through a hard link elsewhere. */
+  private void editUntold(TestHost host, String path, String text) throws Exception {
+    Path link = Files.createLink(dir.resolve("link-to-" + path), host.etc.resolve(path));
+    scanUntilQuiet(host);
+    Files.writeString(link, text);
+  }
+
+  @Test
+  void anEditThatNobodyToldIsPutAsideWhereAVersionReplacesIt() throws Exception {
+    two.take(7, one.write("a", "1").collect(), one);
+    editUntold(two, "a", "untold");
+    assertThat(two.take(8, one.write("a", "2").collect(), one)).isTrue();
+    assertThat(two.aside(8, "a")).isEqualTo("untold");
+    assertEqual();
+  }
+
+  @Test
+  void anEditThatNobodyToldIsPublishedByHand_andUndoneByTheWayBack() throws Exception {
+    Manifest first = one.write("a", "1").write("b", "1").collect();
+    two.take(7, first, one);
+    editUntold(one, "a", "untold");
+    assertThat(one.collect()).isNotEqualTo(first);
+
+    editUntold(two, "b", "untold");
+    assertThat(two.take(7, first, one)).isTrue();
+    assertThat(two.read("b")).isEqualTo("1");
+  }
+
+  @Test
+  void contentsThatSomebodyDeletedAreMissing() throws Exception {
+    Manifest first = one.write("a", "1").write("b", "2").collect();
+    Hash gone = first.entries().get(1).hash();
+    assertThat(one.tree().missing(first)).isEmpty();
+    Files.delete(dir.resolve("one/data/blobs/" + gone));
+    assertThat(one.tree().missing(first)).containsExactly(gone);
+    assertThat(one.tree().missing(one.collect())).isEmpty();
+  }
+
+  /** The leader gives a member time for as long as that gets on. */
+  @Test
+  void stagingGivesWayToSessions_andTellsHowFarItIs() throws Exception {
+    Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
+    two.fetch(next, one);
+    AtomicInteger asked = new AtomicInteger();
+    two.blobs.giveWayTo(() -> asked.incrementAndGet() > 0);
+    List<Integer> told = new ArrayList<>();
+    two.tree().stage(7, next, told::add);
+    two.tree().switchTo(7, next, null);
+    assertThat(told).containsExactly(1, 2);
+    assertThat(asked).hasPositiveValue();
+    assertEqual();
   }
 
   @Test
