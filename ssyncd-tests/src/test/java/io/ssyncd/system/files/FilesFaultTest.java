@@ -12,9 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -24,12 +26,13 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever dies, all that answer are equal afterwards, and nothing is lost. */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesFaultTest {
-  private static final int MANY = 3_000;
+  private static final int MANY = 500;
 
   @TempDir static Path dir;
   private static SetCluster sets;
@@ -59,6 +62,12 @@ class FilesFaultTest {
     sets.awaitEverywhere("main", first);
   }
 
+  /** One that failed leaves nothing held for the next. */
+  @AfterEach
+  void open() {
+    members.forEach(member -> sets.gate(member).open());
+  }
+
   @AfterAll
   static void stop() throws Exception {
     if (sets != null) {
@@ -77,17 +86,14 @@ class FilesFaultTest {
     "other, reloads"
   })
   void aMemberIsKilledInTheMiddleOfAVersion(String who, String step) throws Exception {
-    Member leader = sets.awaitLeader();
-    Member author = sets.others().get(0);
-    Member victim =
-        switch (who) {
-          case "leader" -> leader;
-          case "author" -> author;
-          default -> sets.others().get(1);
-        };
+    Member author = member("author");
+    Member victim = member(who);
     sets.gate(victim).set("hold-" + step);
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(victim.name() + " " + step, () -> sets.gate(victim).does(step));
+    if (step.equals("reloads")) {
+      assertThat(SetCluster.status(victim).path("equal").asBoolean(true)).isFalse();
+    }
 
     victim.kill();
     sets.gate(victim).open();
@@ -99,34 +105,65 @@ class FilesFaultTest {
     assertThat(tree).containsOnlyKeys("main", "kept");
   }
 
-  /** Each time it begins anew, and ends what it had begun. */
-  @Test
-  void aMemberIsKilledWhileItFetchesAndWhileItSwitches() throws Exception {
-    Member victim = sets.others().get(1);
-    Path many = Files.createDirectory(sets.files(members.get(0)).resolve("many"));
-    for (int i = 0; i < MANY; i++) {
-      Files.writeString(many.resolve("f" + i), first + i);
-    }
-    Path blobs = victim.data().resolve("files/blobs");
-    int before = count(blobs);
-    sets.edit(members.get(0), "main", second);
-    sets.cluster.awaitThat("contents come", () -> count(blobs) > before + 1);
-    victim.kill();
-    assertThat(count(blobs)).as("not all of them").isLessThan(before + MANY);
-    victim.start();
+  private static Member member(String role) {
+    return switch (role) {
+      case "leader" -> sets.awaitLeader();
+      case "author" -> sets.others().get(0);
+      default -> sets.others().get(1);
+    };
+  }
 
-    Path journal = sets.files(victim).resolve(".ssyncd/journal");
-    sets.cluster.awaitThat("it switches", () -> Files.exists(journal));
+  /** The author is killed while another member fetches from it. */
+  @ParameterizedTest
+  @ValueSource(strings = {"leader", "author", "other"})
+  void aMemberIsKilledWhileContentsTravel(String who) throws Exception {
+    Member author = member("author");
+    Member victim = member(who);
+    Path blobs = (victim == author ? member("other") : victim).data().resolve("files/blobs");
+    Path many = Files.createDirectory(dir.resolve("many-of-" + who));
+    for (int i = 0; i < MANY; i++) {
+      Files.writeString(many.resolve("f" + i), first + i + " ".repeat(40_000));
+    }
+    Set<String> before = names(blobs);
+    Files.move(many, sets.files(author).resolve("many"));
+    sets.edit(author, "main", second);
+    sets.cluster.awaitThat("contents come", () -> added(blobs, before) > 3);
     victim.kill();
-    assertThat(journal).as("it was in the middle").exists();
+    assertThat(added(blobs, before)).as("not all of them").isLessThan(MANY);
     victim.start();
 
     assertThat(sets.awaitEverywhere("main", second)).hasSize(MANY + 3);
   }
 
-  private static int count(Path directory) {
-    String[] names = directory.toFile().list();
-    return names == null ? 0 : names.length;
+  /** It is held where it notes the version as live: nobody reads the pipe that it finds there. */
+  @ParameterizedTest
+  @ValueSource(strings = {"leader", "author", "other"})
+  void aMemberIsKilledWhileItSwitches(String who) throws Exception {
+    Member author = member("author");
+    Member victim = member(who);
+    Path pipe = sets.files(victim).resolve(".ssyncd/live.new");
+    Command.run(List.of("mkfifo", pipe.toString())).ok();
+    sets.edit(author, "main", second);
+    sets.cluster.awaitThat(
+        "it is live",
+        () -> members.stream().allMatch(each -> sets.text(each, "main").equals(second)));
+    victim.kill();
+    assertThat(Files.exists(pipe.resolveSibling("journal")))
+        .as("it was in the middle")
+        .isEqualTo(victim != author);
+    Files.delete(pipe);
+    victim.start();
+
+    assertThat(sets.awaitEverywhere("main", second)).containsOnlyKeys("main", "kept");
+    assertThat(sets.aside(victim)).doesNotContain(first, second);
+  }
+
+  private static Set<String> names(Path directory) {
+    return Set.copyOf(List.of(directory.toFile().list()));
+  }
+
+  private static long added(Path directory, Set<String> before) {
+    return names(directory).stream().filter(name -> !before.contains(name)).count();
   }
 
   @Test

@@ -201,7 +201,7 @@ final class SetCluster implements AutoCloseable {
     return without(other, holders().get(0));
   }
 
-  /** Files are equal before services have read them: a gate would then hold the wrong version. */
+  /** Also nothing is on its way: a gate would hold the wrong version. */
   private static boolean isAtRest(Member member) {
     JsonNode status = status(member);
     return status.path("equal").asBoolean() && status.path("coming").isNull();
@@ -209,7 +209,8 @@ final class SetCluster implements AutoCloseable {
 
   /** The texts of what a member has put aside. */
   List<String> aside(Member member) throws IOException {
-    return Kept.texts(files(member).resolve(".ssyncd/aside"));
+    Path aside = files(member).resolve(".ssyncd/aside");
+    return Files.exists(aside) ? Kept.texts(aside) : List.of();
   }
 
   private SortedMap<String, String> without(String file, Member member) {
