@@ -20,7 +20,9 @@ final class Filling {
   private static final int FILES = 10_000;
   private static final int FILE_BYTES = 10_000;
   private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
-  private static final int SECONDS = 8;
+
+  /** Of warming up, and without files: about as long as with them, for a p99 depends on that. */
+  private static final int SECONDS = 20;
 
   private static final Duration MOST = Duration.ofMinutes(5);
 
@@ -63,6 +65,7 @@ final class Filling {
           latency.run("filling", RATE, (int) MOST.toSeconds(), written::isDone);
       rounds.add("fillingP50Ms", filling.toAll().ms(50));
       rounds.add("fillingP99Ms", filling.toAll().ms(99));
+      rounds.add("p99Ratio", filling.toAll().ms(99) / alone.toAll().ms(99));
       rounds.add("filledS", written.join());
     }
     SystemBench.delete(round);
