@@ -173,7 +173,14 @@ final class BtrfsDriver implements DataDriver {
 
   @Override
   public void shelve(long epoch) throws IOException {
-    if (nested(down).isEmpty()) {
+    boolean sure = SubvolumeUsers.areVisible();
+    if (!sure) {
+      log.warn(
+          "{} is set aside, for somebody may still write into it: to tell that, the daemon needs"
+              + " CAP_SYS_PTRACE",
+          live);
+    }
+    if (sure && nested(down).isEmpty()) {
       delete(down);
     } else {
       setAside(down, epoch);

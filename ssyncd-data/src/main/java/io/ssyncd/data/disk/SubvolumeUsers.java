@@ -3,6 +3,7 @@ package io.ssyncd.data.disk;
 import io.ssyncd.data.DataException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +20,17 @@ import org.slf4j.LoggerFactory;
 final class SubvolumeUsers {
   private static final Logger log = LoggerFactory.getLogger(SubvolumeUsers.class);
 
+  private static final int CAP_SYS_PTRACE = 19;
+
   private SubvolumeUsers() {}
+
+  /** Whether this process may look at those of others; if not, all would seem to use nothing. */
+  static boolean areVisible() throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/status"), StandardCharsets.ISO_8859_1).stream()
+        .filter(line -> line.startsWith("CapEff:"))
+        .map(line -> new BigInteger(line.substring("CapEff:".length()).strip(), 16))
+        .anyMatch(effective -> effective.testBit(CAP_SYS_PTRACE));
+  }
 
   /** Throws {@link DataException.Reason#BUSY} if a process has it open, mapped or mounted. */
   static void requireNone(Path subvolume, long number) throws IOException {
@@ -55,7 +66,7 @@ final class SubvolumeUsers {
               line ->
                   held.add(process.resolve("root" + line.split(" ", -1)[4].translateEscapes())));
     } catch (IOException | UncheckedIOException e) {
-      log.trace("{} has ended", process, e);
+      log.trace("{} has ended, or a security module hides it", process, e);
     }
     return held;
   }

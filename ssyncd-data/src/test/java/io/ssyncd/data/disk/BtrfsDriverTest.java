@@ -5,8 +5,11 @@ import static io.ssyncd.data.disk.TestDisk.generation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.Dataset;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import org.junit.jupiter.api.Test;
 
@@ -39,6 +42,38 @@ class BtrfsDriverTest extends DriverContract {
     a.host.run("mount", "--mkdir", "--bind", a.host.mount() + "/" + a.set.name(), elsewhere).ok();
 
     assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("in use");
+  }
+
+  /** Steps down as a daemon does; of the set's name, its place and its copies. */
+  static final class StepDown {
+    public static void main(String[] words) throws IOException {
+      DataDriver driver =
+          Drivers.open(new Dataset(words[0], Dataset.FileSystem.BTRFS, words[1], words[2]));
+      driver.takeDown(EPOCH);
+      driver.shelve(EPOCH);
+    }
+  }
+
+  @Test
+  void whatAWriterThatCannotBeSeenWritesIsKept() throws IOException {
+    try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
+      a.host
+          .run(
+              "setpriv",
+              "--bounding-set=-sys_ptrace",
+              "--inh-caps=-sys_ptrace",
+              ProcessHandle.current().info().command().orElseThrow(),
+              "-cp",
+              System.getProperty("java.class.path"),
+              StepDown.class.getName(),
+              a.set.name(),
+              a.host.mount().resolve(a.set.name()).toString(),
+              a.host.mount().resolve("copies").toString())
+          .ok();
+      writer.write("too late".getBytes(StandardCharsets.UTF_8));
+    }
+
+    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).hasContent("too late");
   }
 
   @Test
