@@ -10,11 +10,16 @@ import java.util.TreeMap;
 
 /**
  * What a balancer tells the others beside the log: {@code format u8 | port u16 | n u8, (set | live
- * u8 | failing u8)[n]}.
+ * u8 | trouble u8)[n]}, where trouble is 1 for failing, and 2 for that and empty.
  */
 record Notice(int port, SortedMap<String, State> sets) {
-  /** Whether a set is live there, and whether its last step failed. */
-  record State(boolean live, boolean failing) {}
+  /**
+   * How a set stands there.
+   *
+   * @param failing whether its last step failed
+   * @param empty whether that step also found no whole generation, whatever the log has of it
+   */
+  record State(boolean live, boolean failing, boolean empty) {}
 
   Bytes encode() {
     return Bytes.of(
@@ -25,7 +30,7 @@ record Notice(int port, SortedMap<String, State> sets) {
               for (Map.Entry<String, State> set : sets.entrySet()) {
                 out.writeUTF(set.getKey());
                 out.writeBoolean(set.getValue().live());
-                out.writeBoolean(set.getValue().failing());
+                out.writeByte(set.getValue().empty() ? 2 : set.getValue().failing() ? 1 : 0);
               }
             }));
   }
@@ -36,7 +41,10 @@ record Notice(int port, SortedMap<String, State> sets) {
       DataInput in = Codec.fields(bytes.toArray());
       Notice notice = new Notice(in.readUnsignedShort(), new TreeMap<>());
       for (int left = in.readUnsignedByte(); left > 0; left--) {
-        notice.sets.put(in.readUTF(), new State(in.readBoolean(), in.readBoolean()));
+        String set = in.readUTF();
+        boolean live = in.readBoolean();
+        int trouble = in.readUnsignedByte();
+        notice.sets.put(set, new State(live, trouble > 0, trouble == 2));
       }
       return Optional.of(notice);
     } catch (IOException e) {

@@ -103,7 +103,8 @@ final class SetLoop {
   }
 
   Notice.State state() {
-    return new Notice.State(liveIn != 0, failure != null);
+    boolean failing = failure != null;
+    return new Notice.State(liveIn != 0, failing, failing && !hasData);
   }
 
   /** Of the last turn; null if it went well. */

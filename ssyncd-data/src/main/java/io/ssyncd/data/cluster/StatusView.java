@@ -53,24 +53,25 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
             .toList(),
         catalogue.map(Catalogue::origin).orElse(""),
         catalogue.map(Catalogue::generations).orElse(List.of()),
-        catalogue.map(this::copies).orElse(List.of()),
+        catalogue.map(its -> copies(set, its)).orElse(List.of()),
         facts(set).aside(),
         facts(set).freeBytes(),
         loop.map(its -> its.follower.pulled.sum()).orElse(0L),
         loop.map(its -> its.failures.sum()).orElse(0L));
   }
 
-  private List<DatasetStatus.Copy> copies(Catalogue catalogue) {
+  private List<DatasetStatus.Copy> copies(String set, Catalogue catalogue) {
     return cluster.balancers().stream()
         .filter(member -> !member.name().equals(catalogue.live()))
-        .map(member -> copy(catalogue, member))
+        .map(member -> copy(set, catalogue, member))
         .toList();
   }
 
-  private static DatasetStatus.Copy copy(Catalogue catalogue, ClusterLink.Member member) {
+  private DatasetStatus.Copy copy(String set, Catalogue catalogue, ClusterLink.Member member) {
     Catalogue.Copy copy = catalogue.copies().get(member.name());
     Generation newest = catalogue.newest();
-    if (copy == null || copy.holds() == null) {
+    boolean lost = state(member.name(), set).filter(Notice.State::empty).isPresent();
+    if (copy == null || copy.holds() == null || lost) {
       return new DatasetStatus.Copy(
           member.name(), member.reachable(), State.NONE, null, null, newest.written());
     }
@@ -116,7 +117,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
           new Warning(
               "data-not-live", set + " is live on no leader; it last was on " + catalogue.live()));
     }
-    copies(catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
+    copies(set, catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
     return all;
   }
 

@@ -54,7 +54,7 @@ final class DataCluster implements AutoCloseable {
         ClusterSpec.in(dir)
             .members(names)
             .tls()
-            .line("data { every = 1 s, min-free = 0 %, limit = off }")
+            .line("data { every = 2 s, min-free = 0 %, limit = off }")
             .line("hooks.timeout = 60 s");
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.onLoopback(names.length)) {

@@ -60,8 +60,8 @@ abstract class DataStories {
       };
 
   private Path dir;
-  private DataCluster data;
-  private Cluster cluster;
+  DataCluster data;
+  Cluster cluster;
   private int files;
 
   abstract Disk disk(Path dir);

@@ -16,7 +16,7 @@ abstract class Disk {
   /** A directory of the set; with ZFS a dataset of its own. */
   static final String CHILD = "child";
 
-  static final long BYTES = 256L << 20;
+  static final long BYTES = 128L << 20;
 
   /** What a daemon does by a command. */
   enum Step {
