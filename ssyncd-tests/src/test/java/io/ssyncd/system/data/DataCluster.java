@@ -54,7 +54,7 @@ final class DataCluster implements AutoCloseable {
         ClusterSpec.in(dir)
             .members(names)
             .tls()
-            .line("data { every = 2 s, min-free = 0 %, limit = off }")
+            .line("data { every = 5 s, min-free = 0 %, limit = off }")
             .line("hooks.timeout = 60 s");
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.onLoopback(names.length)) {
@@ -174,8 +174,17 @@ final class DataCluster implements AutoCloseable {
 
   /** Asks once, and does not wait. */
   static CompletableFuture<?> beginSwitch(Member to) {
+    return begin(to, toMaster());
+  }
+
+  /** The same for a generation, which would come unasked some seconds later. */
+  CompletableFuture<?> beginSnapshot() {
+    return begin(awaitServing(), ofTheSet("data-snapshot"));
+  }
+
+  private static CompletableFuture<?> begin(Member member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
-        () -> ask(to, toMaster()), task -> new Thread(task, "switch").start());
+        () -> ask(member, request), task -> new Thread(task, "request").start());
   }
 
   private static ObjectNode toMaster() {
