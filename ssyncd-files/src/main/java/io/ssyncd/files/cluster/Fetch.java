@@ -77,9 +77,13 @@ final class Fetch {
       IntConsumer left,
       @Nullable Writing writing)
       throws IOException {
+    int came = Question.MOST_WHOLE;
     for (int at = 0; at < missing.size() && (writing == null || !writing.failed); ) {
       left.accept(missing.size() - at);
-      at += bringFirst(set, manifest, missing.subList(at, missing.size()), first, writing);
+      // The other member looks up all that are asked for, however few fit into its answer.
+      int end = Math.min(missing.size(), at + 2 * came);
+      came = bringFirst(set, manifest, missing.subList(at, end), first, writing);
+      at += came;
     }
   }
 

@@ -30,15 +30,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A version beside the live tree, on the same mount, where only root looks: {@code
- * PATH/.ssyncd/VERSION}. All in it is whole, for it is made beside it and renamed. Not thread-safe.
+ * PATH/.ssyncd/VERSION}. All in it is whole, for it has another name until then. Not thread-safe.
  */
 final class StagedTree {
-  /** Where each thing is made, in the directory above. */
+  /** Where a single thing is made, in the directory above. */
   static final String MADE = "made";
 
   private final Path own;
   private final Path root;
-  private final Path made;
+  private final Path unfinished;
   private final DiskBlobs blobs;
   private final Steps steps;
   private final Owners owners = new Owners();
@@ -46,7 +46,7 @@ final class StagedTree {
   StagedTree(Path own, long version, DiskBlobs blobs, Steps steps) {
     this.own = own;
     this.root = own.resolve(Long.toString(version));
-    this.made = own.resolve(MADE);
+    this.unfinished = own.resolve(version + ".new");
     this.blobs = blobs;
     this.steps = steps;
   }
@@ -73,6 +73,7 @@ final class StagedTree {
         same.add(entry.path());
       }
     }
+    Files.move(unfinished, root, StandardCopyOption.ATOMIC_MOVE);
     if (whole) {
       show(live.left);
       programs.check(root);
@@ -107,10 +108,10 @@ final class StagedTree {
         delete(each);
       }
     }
-    OwnFiles.makeDirectory(root);
-    Path unused = Files.setAttribute(root, "unix:uid", live.root.uid());
-    unused = Files.setAttribute(root, "unix:gid", live.root.gid());
-    unused = Files.setAttribute(root, "unix:mode", live.root.permissions());
+    OwnFiles.makeDirectory(unfinished);
+    Path unused = Files.setAttribute(unfinished, "unix:uid", live.root.uid());
+    unused = Files.setAttribute(unfinished, "unix:gid", live.root.gid());
+    unused = Files.setAttribute(unfinished, "unix:mode", live.root.permissions());
   }
 
   boolean has(String path) {
@@ -123,23 +124,26 @@ final class StagedTree {
 
   /** Puts something into its place in here. */
   private void write(TreeEntry entry) throws IOException {
-    make(entry);
-    Path to = root.resolve(entry.path());
-    Path above = above(entry.path());
+    Path to = unfinished.resolve(entry.path());
+    Path above = unfinished.resolve(TreeRules.parent(entry.path()));
     if (!Files.isDirectory(above)) {
       Files.createDirectories(above);
     }
-    Files.move(made, to, StandardCopyOption.ATOMIC_MOVE);
+    make(entry, to);
   }
 
-  /** Makes something as it should be; a directory is empty. */
+  /** Makes something as it should be, at {@link #MADE}; a directory is empty. */
   void make(TreeEntry entry) throws IOException {
+    Files.deleteIfExists(own.resolve(MADE));
+    make(entry, own.resolve(MADE));
+  }
+
+  private void make(TreeEntry entry, Path made) throws IOException {
     steps.next("make " + entry.path());
-    Files.deleteIfExists(made);
     switch (entry.type()) {
       case DIRECTORY -> Files.createDirectory(made);
       case LINK -> Files.createSymbolicLink(made, Path.of(String.valueOf(entry.target())));
-      case FILE -> copy(entry);
+      case FILE -> copy(entry, made);
     }
     PosixFileAttributeView view =
         Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
@@ -149,7 +153,7 @@ final class StagedTree {
     }
   }
 
-  private void copy(TreeEntry entry) throws IOException {
+  private void copy(TreeEntry entry, Path made) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
     MessageDigest digest = Hash.digest();
     try (FileChannel from = blobs.open(hash);
@@ -188,6 +192,7 @@ final class StagedTree {
   void delete() throws IOException {
     steps.next("delete " + root.getFileName());
     delete(root);
+    delete(unfinished);
   }
 
   private static void delete(Path staged) throws IOException {
