@@ -26,7 +26,7 @@ public record SetStatus(
    *
    * @param version that is live there; 0 for none
    * @param digest of what is really there, by its last reading; null if it has told nothing
-   * @param equal whether that is what the current version says, and its service has read it
+   * @param equal whether that is what the current version says, and its {@code reload} has run
    * @param readMs when all of its files were last read, in milliseconds since 1970; 0 for never
    * @param text what keeps it from being equal; empty for nothing
    */

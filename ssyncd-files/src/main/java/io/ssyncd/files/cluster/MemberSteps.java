@@ -115,6 +115,9 @@ final class MemberSteps {
         bring(wanted);
       }
       forget(number);
+      if (reloaded.version() != number && reloaded.version() != tree.live()) {
+        reloaded = Progress.ready(memory.reloaded()); // what it could not switch to was taken back
+      }
       stuck = 0;
       behind = wanted == null ? withoutWayBack() : "";
     } catch (RefusedException e) {

@@ -9,7 +9,8 @@ import java.time.Duration;
  * @param look how often a thread looks for what nobody tells it, such as what is to be tried again
  * @param statesEvery how often members ask each other when nothing happens
  * @param away a member that was silent for so long is not waited for
- * @param prepareMost a version that is not ready everywhere by then is dropped
+ * @param prepareMost a version is dropped that is not ready everywhere, and has not got on for so
+ *     long
  * @param reloadMost a reload that takes longer has failed
  * @param retry before something is tried again that is out of reach
  * @param retryRefused before a check or a reload runs again that failed

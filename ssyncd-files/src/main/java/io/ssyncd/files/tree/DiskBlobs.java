@@ -103,7 +103,10 @@ public final class DiskBlobs implements Blobs {
   @Override
   public List<Hash> missing(Collection<Hash> some) {
     String[] names = some.isEmpty() ? null : directory.toFile().list();
-    Set<String> there = names == null ? Set.of() : new HashSet<>(Arrays.asList(names));
+    if (names == null) { // it is not made yet, or cannot be listed now
+      return Blobs.super.missing(some);
+    }
+    Set<String> there = new HashSet<>(Arrays.asList(names));
     List<Hash> missing = new ArrayList<>();
     for (Hash hash : some) {
       pace.giveWay();

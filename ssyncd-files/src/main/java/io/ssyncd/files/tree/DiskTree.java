@@ -259,8 +259,8 @@ public final class DiskTree implements LocalTree {
   @Override
   public boolean switchTo(long version, Manifest next, @Nullable Manifest before)
       throws IOException {
-    // The way back to the version that is live is there to undo edits, also those nobody told.
-    Found last = version == live() ? null : current();
+    // The way back is there to undo edits, also those nobody told.
+    Found last = version <= live() ? null : current();
     found = null;
     return switching.go(version, next, before, last);
   }

@@ -24,6 +24,7 @@ import java.util.Set;
  * is followed. Who owns a directory in it could else have root write anywhere. Not thread-safe.
  */
 final class OpenTree implements Closeable {
+  private final Path root;
   private final Steps steps;
   private final Owners owners = new Owners();
   private final Deque<Level> levels = new ArrayDeque<>();
@@ -31,6 +32,7 @@ final class OpenTree implements Closeable {
   private record Level(String path, SecureDirectoryStream<Path> stream) {}
 
   OpenTree(Path root, Steps steps) throws IOException {
+    this.root = root;
     this.steps = steps;
     levels.push(new Level("", open(root)));
   }
@@ -100,9 +102,11 @@ final class OpenTree implements Closeable {
     owners.set(view(directory.path()), directory);
   }
 
-  /** Gives a file the time that it should have, if it has another one. */
+  /** Gives a file the time that it should have, if it has another one and is as it was seen. */
   void setTime(TreeEntry entry, Stat is) throws IOException {
-    if (entry.type() == Type.FILE && is.modifiedNanos() != entry.modifiedMs() * Stat.NANOS) {
+    if (entry.type() == Type.FILE
+        && is.modifiedNanos() != entry.modifiedMs() * Stat.NANOS
+        && is.equals(Stat.of(root.resolve(entry.path())))) {
       steps.next("touch " + entry.path());
       view(entry.path()).setTimes(FileTime.fromMillis(entry.modifiedMs()), null, null);
     }

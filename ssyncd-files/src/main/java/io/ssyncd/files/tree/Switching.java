@@ -60,7 +60,8 @@ final class Switching {
    * Goes to a version, from wherever the tree is.
    *
    * @param before what the tree was, where edits begin; null for the version that it is at
-   * @param found what is there, if that is known: what a switch replaces it looks at itself
+   * @param found what is there, if that is known. What a switch replaces or deletes it looks at
+   *     itself; an edit of another file stays, as one that comes a moment later
    * @return whether something was put aside
    */
   boolean go(long version, Manifest next, @Nullable Manifest before, @Nullable Found found)

@@ -166,6 +166,7 @@ class FileSetsTest {
     assertThat(back.why()).startsWith("b: ").endsWith("not permitted");
     cluster.awaitEqual(List.of("a", "b", "c"));
     assertThat(cluster.host("a").live()).containsEntry("index", "hello");
+    awaitThat("it says that it is equal", () -> isEqual("b"));
 
     cluster.host("b").immutable(false);
     cluster.publish("a", "index", "other");
