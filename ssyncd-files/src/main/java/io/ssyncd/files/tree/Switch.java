@@ -191,12 +191,13 @@ final class Switch {
     tree.take(own, source, path);
   }
 
-  /** Puts aside what is in no version that is known, also if it came a moment ago. */
+  /** Puts aside what is in no version that is known, also if it came a moment ago or is to come. */
   private void keepEdits(String path, Stat is) throws IOException {
     TreeEntry found = live.entries.get(path);
     if (found == null
         || !is.equals(live.stats.get(path))
-        || known.stream().noneMatch(each -> hasContentsOf(found, each.get(path)))) {
+        || known.stream().noneMatch(each -> hasContentsOf(found, each.get(path)))
+        || (is.kind() == Stat.FILE && NativeFiles.isBeingWritten(root.resolve(path)))) {
       aside.keep(root, path, version);
       putAside = true;
     }

@@ -17,6 +17,7 @@ import java.io.OutputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
@@ -201,6 +202,19 @@ class DiskTreeTest {
       refuses(Reason.BUSY, "half", one::collect);
     }
     assertThat(one.collect().byPath()).containsOnlyKeys("half");
+  }
+
+  /** As {@code slow-command >> file} does. */
+  @Test
+  void whatIsWrittenThroughAFileThatWasOpenIsKept() throws Exception {
+    two.take(7, one.write("a", "1").collect(), one);
+    try (OutputStream writer =
+        Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
+      assertThat(two.take(8, one.write("a", "2").collect(), one)).isTrue();
+      writer.write('!');
+    }
+    assertThat(two.aside(8, "a")).isEqualTo("1!");
+    assertEqual();
   }
 
   /** A scan after which the watch has nothing to tell. */
