@@ -105,7 +105,8 @@ final class FilesText {
                   + (end.path("base").asLong() == 0
                       ? ". There is none before it: its files stay, and what they replaced on other"
                           + " members is in .ssyncd/aside"
-                      : ". The version before is live again on all members");
+                      : ". Members go back to the version before, as files status shows; edits of"
+                          + " its author are put aside");
           default -> "REFUSED" + because + ". No member's live files have changed";
         });
   }

@@ -74,8 +74,8 @@ class FilesTextTest {
         "dropped | lb2: no backend x | REFUSED: lb2: no backend x. No member's live files have"
             + " changed",
         "dropped | lb2: see its log. | REFUSED: lb2: see its log. No member's live files",
-        "back | lb2: reload failed | TAKEN BACK: lb2: reload failed. The version before is live"
-            + " again",
+        "back | lb2: reload failed | TAKEN BACK: lb2: reload failed. Members go back to the"
+            + " version before",
         "dry-run | | all members that answer would take it; nothing has changed",
         "last-known | | version 9 of web is on this host now; the others were not asked",
       })

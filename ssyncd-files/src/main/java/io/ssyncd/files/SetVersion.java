@@ -31,7 +31,7 @@ public record SetVersion(
     LIVE,
     /** All members in reach have reloaded. */
     PROVEN,
-    /** A reload failed, and the one before is live again. */
+    /** A reload failed, and members go back to the one before. */
     BACK,
     /** It never went live. */
     DROPPED

@@ -78,7 +78,7 @@ abstract class OperatorSets implements FileSets {
       text =
           holds
               ? "has not reloaded yet"
-              : its.live() == current ? "was edited" : "is not there yet";
+              : its.live() == current && current != 0 ? "was edited" : "is not there yet";
     }
     return new SetStatus.MemberTree(
         member.name(), member.reachable(), its.live(), its.digest(), equal, its.readMs(), text);

@@ -3,6 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.file.FileSystemException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -61,6 +62,7 @@ record Shared(
   /** The same in words. */
   static String reason(@Nullable Throwable error) {
     Throwable cause = cause(error);
-    return cause.getMessage() == null ? cause.toString() : cause.getMessage();
+    boolean pathAlone = cause instanceof FileSystemException of && of.getReason() == null;
+    return cause.getMessage() == null || pathAlone ? cause.toString() : cause.getMessage();
   }
 }
