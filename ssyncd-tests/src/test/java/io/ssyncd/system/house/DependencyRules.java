@@ -147,7 +147,7 @@ final class DependencyRules {
 
   /** The log's side of a file set, and the disk's, know each other by their interfaces alone. */
   @ArchTest
-  static final ArchRule fileSetsUseOnlyTheLibrary = ours(FILES, SESSION, LOG, NODE, PROGRAM);
+  static final ArchRule fileSetsUseOnlyTheLibrary = ours(FILES, SESSION, LOG, TABLE, NODE, PROGRAM);
 
   @ArchTest
   static final ArchRule filesInTheClusterKnowNoDisk =
