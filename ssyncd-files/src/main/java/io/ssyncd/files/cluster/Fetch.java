@@ -9,6 +9,7 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,7 +50,7 @@ final class Fetch {
   /** A manifest, from this host's disk or another's; {@code first} is asked before others. */
   Contents.Named manifest(String set, Hash manifest, String first) throws IOException {
     if (!contents.blobs().has(manifest)) {
-      int unused = bringFirst(set, manifest, List.of(manifest), first, null);
+      int unused = bringFirst(set, manifest, List.of(manifest), holders(first), null);
     }
     return contents.load(manifest);
   }
@@ -77,22 +79,31 @@ final class Fetch {
       IntConsumer left,
       @Nullable Writing writing)
       throws IOException {
+    List<String> holders = holders(first);
     int came = Question.MOST_WHOLE;
     for (int at = 0; at < missing.size() && (writing == null || !writing.failed); ) {
       left.accept(missing.size() - at);
       // The other member looks up all that are asked for, however few fit into its answer.
       int end = Math.min(missing.size(), at + 2 * came);
-      came = bringFirst(set, manifest, missing.subList(at, end), first, writing);
+      came = bringFirst(set, manifest, missing.subList(at, end), holders, writing);
       at += came;
     }
   }
 
-  /** Brings the first of them, and says how many. */
+  /**
+   * Brings the first of them, and says how many.
+   *
+   * @param holders are asked in turn; one that fails goes to their end
+   */
   private int bringFirst(
-      String set, Hash manifest, List<Hash> missing, String first, @Nullable Writing writing)
+      String set,
+      Hash manifest,
+      List<Hash> missing,
+      List<String> holders,
+      @Nullable Writing writing)
       throws IOException {
     List<String> said = new ArrayList<>();
-    for (String member : holders(first)) {
+    for (String member : List.copyOf(holders)) {
       try {
         int small = missing.size() == 1 ? 0 : bringWhole(member, set, manifest, missing, writing);
         if (small > 0) {
@@ -106,6 +117,7 @@ final class Fetch {
         throw e;
       } catch (IOException e) {
         said.add(member + ": " + e.getMessage());
+        Collections.rotate(holders, -1);
       }
     }
     throw new IOException(
@@ -136,7 +148,7 @@ final class Fetch {
         .filter(member -> !member.self() && !member.witness() && member.reachable())
         .map(ClusterLink.Member::name)
         .sorted(Comparator.comparing(name -> !name.equals(first)))
-        .toList();
+        .collect(Collectors.toCollection(ArrayList::new));
   }
 
   private byte[] ask(String member, Question question) throws IOException {

@@ -52,6 +52,7 @@ final class MemberSteps {
   private String behind = "";
   private long stuck;
   private long againNanos;
+  private long toldNanos;
   private volatile long turn;
 
   /** Runs {@code tell} before what may take long, so that others know of it. */
@@ -215,7 +216,11 @@ final class MemberSteps {
 
   private void working(long version, int done) {
     prepared = Progress.working(version, done, "");
-    tell.run();
+    // Telling looks at the disk, and the leader asks no more often.
+    if (done == 0 || System.nanoTime() - toldNanos > shared.tuning().tick().toNanos()) {
+      toldNanos = System.nanoTime();
+      tell.run();
+    }
   }
 
   /** A disk that does not take it will not do so in a minute, for which all would wait. */

@@ -7,8 +7,10 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.OwnFiles;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
@@ -161,6 +163,39 @@ public final class DiskBlobs implements Blobs {
   @Override
   public void put(Hash promised, InputStream from) throws IOException {
     begin();
+    byte[] piece = Contents.piece().array();
+    int length = from.readNBytes(piece, 0, piece.length);
+    if (length < piece.length) {
+      putSmall(promised, ByteBuffer.wrap(piece, 0, length));
+    } else {
+      putLarge(promised, new SequenceInputStream(new ByteArrayInputStream(piece.clone()), from));
+    }
+  }
+
+  /** Under its name at once, which spares a rename: nobody looks at it meanwhile. */
+  private void putSmall(Hash promised, ByteBuffer bytes) throws IOException {
+    MessageDigest digest = Hash.digest();
+    digest.update(bytes);
+    check(digest, promised);
+    requireRoom(bytes.limit());
+    Path file = file(promised);
+    lock.lock();
+    try {
+      if (whole.contains(promised) && Files.exists(file)) {
+        return;
+      }
+      whole.remove(promised); // if it fails, what is left is found to be damaged
+      try (FileChannel to = OwnFiles.create(file)) {
+        Contents.write(to, bytes.rewind());
+      }
+      whole.add(promised);
+    } finally {
+      lock.unlock();
+    }
+    pace.wrote(directory, bytes.limit());
+  }
+
+  private void putLarge(Hash promised, InputStream from) throws IOException {
     Path next = directory.resolve(promised + "." + number.incrementAndGet() + UNFINISHED);
     try {
       write(next, promised, from);
@@ -187,16 +222,24 @@ public final class DiskBlobs implements Blobs {
         if (length > ManifestCodec.MAX_BYTES) {
           throw new IOException(promised + " is larger than anything of a file set");
         }
-        if (!hasRoom(read)) {
-          throw new IOException(tooFull());
-        }
+        requireRoom(read);
         digest.update(piece, 0, read);
         Contents.write(to, ByteBuffer.wrap(piece, 0, read));
         pace.wrote(directory, read);
       }
     }
+    check(digest, promised);
+  }
+
+  private static void check(MessageDigest digest, Hash promised) throws OtherContentsException {
     if (!Contents.is(digest, promised)) {
       throw new OtherContentsException("what came is not " + promised);
+    }
+  }
+
+  private void requireRoom(long bytes) throws IOException {
+    if (!hasRoom(bytes)) {
+      throw new IOException(tooFull());
     }
   }
 

@@ -12,9 +12,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DiskBlobsTest {
   private static final byte[] KEY = "a private key".getBytes(StandardCharsets.UTF_8);
@@ -50,9 +53,22 @@ class DiskBlobsTest {
     assertThat(blobs.read(HASH, 100, 100)).isEmpty();
   }
 
-  @Test
-  void whatWasNotPromisedIsNotKept() {
-    assertThatThrownBy(() -> blobs.put(HASH, new ByteArrayInputStream(new byte[5])))
+  @ParameterizedTest
+  @ValueSource(ints = {0, 65_535, 65_536, 65_537})
+  void contentsOfAnySizeAreKept_alsoAfterSomebodyDeletedThem(int size) throws Exception {
+    byte[] bytes = new byte[size];
+    new Random(size).nextBytes(bytes);
+    Hash its = Hash.of(bytes);
+    blobs.put(its, new ByteArrayInputStream(bytes));
+    Files.delete(dir.resolve("blobs/" + its));
+    blobs.put(its, new ByteArrayInputStream(bytes));
+    assertThat(blobs.read(its, 0, 100_000)).isEqualTo(bytes);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 100_000})
+  void whatWasNotPromisedIsNotKept(int size) {
+    assertThatThrownBy(() -> blobs.put(HASH, new ByteArrayInputStream(new byte[size])))
         .isInstanceOf(IOException.class);
     assertThat(blobs.has(HASH)).isFalse();
     assertThat(dir.resolve("blobs")).isEmptyDirectory();
@@ -80,17 +96,22 @@ class DiskBlobsTest {
   /** Two daemons with one data directory: the second ends once it finds that locked. */
   @Test
   void whoKeepsNothingDisturbsNobody_andWhatWasLeftGoes() throws Exception {
-    InputStream slow =
-        new ByteArrayInputStream(KEY) {
+    byte[] large = new byte[200_000];
+    Hash its = Hash.of(large);
+    InputStream halfWay =
+        new ByteArrayInputStream(large) {
           @Override
           public synchronized int read(byte[] to, int from, int most) {
-            assertThat(new DiskBlobs(dir.resolve("blobs"), 0).has(HASH)).isFalse();
-            assertThat(dir.resolve("blobs")).isNotEmptyDirectory();
+            assertThat(new DiskBlobs(dir.resolve("blobs"), 0).has(its)).isFalse();
+            if (pos > large.length / 2) {
+              assertThat(dir.resolve("blobs")).isNotEmptyDirectory();
+            }
             return super.read(to, from, most);
           }
         };
-    blobs.put(HASH, slow);
-    assertThat(blobs.has(HASH)).isTrue();
+    blobs.put(its, halfWay);
+    assertThat(blobs.has(its)).isTrue();
+    put();
 
     Path left = Files.createFile(dir.resolve("blobs/" + HASH + ".7.new"));
     blobs = new DiskBlobs(dir.resolve("blobs"), 0);
