@@ -184,6 +184,11 @@ final class MemberSteps {
     forget(number);
     working(number, 0);
     try {
+      if (version.state() == State.STAGED
+          && proposals.isWithdrawn(shared.table().of(name), version)) {
+        throw new RefusedException(
+            RefusedException.Reason.CONFLICT, "it was undone by files restore --last-known");
+      }
       Hash its = version.manifest();
       String author = version.author();
       Manifest next =
@@ -380,6 +385,7 @@ final class MemberSteps {
       if (each.state() == State.PROVEN && isHere(each)) {
         forget(0);
         prepare(each);
+        proposals.withdraw();
         switchTo(each);
         reload(each);
         return each;

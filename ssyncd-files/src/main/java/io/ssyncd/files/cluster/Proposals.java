@@ -3,7 +3,9 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.SetVersion;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * What this host's live tree was when it was proposed: the version that comes of it is there
@@ -15,6 +17,9 @@ final class Proposals {
 
   /** Of each, whether it is the live tree. */
   private final Map<Proposal, Boolean> all = new HashMap<>();
+
+  /** Of edits that were undone here since: the log may yet commit one, once it has a majority. */
+  private final Set<Proposal> withdrawn = new HashSet<>();
 
   private record Proposal(long after, Hash manifest) {}
 
@@ -32,6 +37,17 @@ final class Proposals {
   void add(long after, Hash manifest, boolean live) {
     all.keySet().removeIf(each -> each.after() != after);
     all.put(new Proposal(after, manifest), live);
+    withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
+  }
+
+  /** What was proposed so far is not wanted any more. */
+  void withdraw() {
+    withdrawn.addAll(all.keySet());
+  }
+
+  /** Whether a version came of such a one. */
+  boolean isWithdrawn(Versions now, SetVersion version) {
+    return withdrawn.stream().anyMatch(each -> cameOf(now, version, each));
   }
 
   /** Whether a version came of the live tree. */
@@ -45,12 +61,14 @@ final class Proposals {
   }
 
   private boolean cameOf(Versions now, SetVersion version, boolean live) {
+    return all.entrySet().stream()
+        .anyMatch(each -> each.getValue() == live && cameOf(now, version, each.getKey()));
+  }
+
+  private boolean cameOf(Versions now, SetVersion version, Proposal proposal) {
     return version.author().equals(self)
-        && all.entrySet().stream()
-            .filter(each -> each.getValue() == live)
-            .map(Map.Entry::getKey)
-            .filter(each -> each.manifest().equals(version.manifest()))
-            .anyMatch(each -> version.equals(now.following(each.after())));
+        && proposal.manifest().equals(version.manifest())
+        && version.equals(now.following(proposal.after()));
   }
 
   /** Another version is live: what was edited before that came into one, or was put aside. */

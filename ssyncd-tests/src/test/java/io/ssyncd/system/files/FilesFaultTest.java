@@ -261,8 +261,8 @@ class FilesFaultTest {
 
   @Test
   void withoutAMajorityNothingGoesLiveAndWhatAHostHoldsCanBeWritten() throws Exception {
-    Member left = members.get(0);
-    members.subList(1, 3).forEach(Member::kill);
+    Member left = sets.awaitLeader(); // whose log takes the edit, and may commit it afterwards
+    sets.others().forEach(Member::kill);
     sets.edit(left, "main", "broken by hand");
     assertThat(sets.write(left).exit()).isEqualTo(75);
 
