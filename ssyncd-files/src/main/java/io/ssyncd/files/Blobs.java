@@ -1,5 +1,6 @@
 package io.ssyncd.files;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Collection;
@@ -8,21 +9,34 @@ import java.util.function.BooleanSupplier;
 
 /** Contents and manifests on this host's disk, by their hashes. Thread-safe; blocks. */
 public interface Blobs {
-  /** Whether it is there, whole. */
-  boolean has(Hash hash);
-
-  /** Those that are not, in their order. */
-  default List<Hash> missing(Collection<Hash> some) {
-    return some.stream().filter(hash -> !has(hash)).toList();
+  /** Contents that come one after the other; they are there once it is closed. Not thread-safe. */
+  interface Batch extends Closeable {
+    /**
+     * Keeps what comes, if it is what was promised. It is on disk for good once a tree with it is
+     * collected or staged.
+     *
+     * @throws IOException also if it has another hash, or the disk would have too little room
+     */
+    void put(Hash promised, InputStream from) throws IOException;
   }
 
-  /**
-   * Keeps what comes, if it is what was promised. It is on disk for good once a tree with it is
-   * collected or staged.
-   *
-   * @throws IOException also if it has another hash, or the disk would have too little room
-   */
-  void put(Hash promised, InputStream from) throws IOException;
+  /** Begins one. */
+  Batch batch();
+
+  /** A batch of one. */
+  default void put(Hash promised, InputStream from) throws IOException {
+    try (Batch one = batch()) {
+      one.put(promised, from);
+    }
+  }
+
+  /** Whether it is there, whole. */
+  default boolean has(Hash hash) {
+    return size(hash) >= 0;
+  }
+
+  /** Those that are not, in their order. */
+  List<Hash> missing(Collection<Hash> some);
 
   /**
    * A piece of it; shorter than asked for at its end alone.

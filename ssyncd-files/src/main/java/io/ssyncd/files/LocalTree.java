@@ -3,7 +3,6 @@ package io.ssyncd.files;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -78,8 +77,8 @@ public interface LocalTree extends AutoCloseable {
    */
   Manifest collect(Path from, Manifest before, boolean force) throws IOException, RefusedException;
 
-  /** The contents that a version needs and this host has not. */
-  Set<Hash> missing(Manifest next);
+  /** The live version; what the live tree still has of its contents is kept anew. */
+  Manifest keepLive() throws IOException, RefusedException;
 
   /**
    * Writes a version beside the live tree, and checks it at the live one's path.

@@ -1,5 +1,6 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.Blobs;
 import io.ssyncd.files.Hash;
 import io.ssyncd.node.ClusterLink;
 import java.io.ByteArrayInputStream;
@@ -11,46 +12,34 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Brings contents from other members, one question at a time to each. Thread-safe; blocks: each set
  * fetches on its own thread.
  */
 final class Fetch {
-  private static final Logger log = LoggerFactory.getLogger(Fetch.class);
-
   private final ClusterLink link;
   private final Contents contents;
   private final Counters counters;
-  private final Executor disk;
   private final Map<String, Lock> turns = new ConcurrentHashMap<>();
 
-  /** Writes by {@code disk} while more is on its way. */
-  Fetch(ClusterLink link, Contents contents, Counters counters, Executor disk) {
+  Fetch(ClusterLink link, Contents contents, Counters counters) {
     this.link = link;
     this.contents = contents;
     this.counters = counters;
-    this.disk = disk;
   }
 
   /** A manifest, from this host's disk or another's; {@code first} is asked before others. */
   Contents.Named manifest(String set, Hash manifest, String first) throws IOException {
     if (!contents.blobs().has(manifest)) {
-      int unused = bringFirst(set, manifest, List.of(manifest), holders(first), null);
+      bring(set, manifest, List.of(manifest), first, left -> {});
     }
     return contents.load(manifest);
   }
@@ -63,30 +52,16 @@ final class Fetch {
    */
   void bring(String set, Hash manifest, Collection<Hash> wanted, String first, IntConsumer left)
       throws IOException {
-    Writing writing = new Writing();
-    bring(set, manifest, contents.blobs().missing(wanted), first, left, writing);
-    writing.end();
-    if (writing.failed) { // what one member had may be damaged: then each is asked in turn
-      bring(set, manifest, contents.blobs().missing(wanted), first, left, null);
-    }
-  }
-
-  private void bring(
-      String set,
-      Hash manifest,
-      List<Hash> missing,
-      String first,
-      IntConsumer left,
-      @Nullable Writing writing)
-      throws IOException {
+    List<Hash> missing = contents.blobs().missing(wanted);
     List<String> holders = holders(first);
     int came = Question.MOST_WHOLE;
-    for (int at = 0; at < missing.size() && (writing == null || !writing.failed); ) {
-      left.accept(missing.size() - at);
-      // The other member looks up all that are asked for, however few fit into its answer.
-      int end = Math.min(missing.size(), at + 2 * came);
-      came = bringFirst(set, manifest, missing.subList(at, end), holders, writing);
-      at += came;
+    try (Blobs.Batch batch = contents.blobs().batch()) {
+      for (int at = 0; at < missing.size(); at += came) {
+        left.accept(missing.size() - at);
+        // The other member looks up all that are asked for, however few fit into its answer.
+        int end = Math.min(missing.size(), at + 2 * came);
+        came = bringFirst(set, manifest, missing.subList(at, end), holders, batch);
+      }
     }
   }
 
@@ -96,21 +71,17 @@ final class Fetch {
    * @param holders are asked in turn; one that fails goes to their end
    */
   private int bringFirst(
-      String set,
-      Hash manifest,
-      List<Hash> missing,
-      List<String> holders,
-      @Nullable Writing writing)
+      String set, Hash manifest, List<Hash> missing, List<String> holders, Blobs.Batch batch)
       throws IOException {
     List<String> said = new ArrayList<>();
     for (String member : List.copyOf(holders)) {
       try {
-        int small = missing.size() == 1 ? 0 : bringWhole(member, set, manifest, missing, writing);
+        int small = missing.size() == 1 ? 0 : bringWhole(member, set, manifest, missing, batch);
         if (small > 0) {
           return small;
         }
         try (InputStream from = new Chunks(member, set, manifest, missing.get(0))) {
-          contents.blobs().put(missing.get(0), from);
+          batch.put(missing.get(0), from);
         }
         return 1;
       } catch (InterruptedIOException e) {
@@ -126,21 +97,19 @@ final class Fetch {
 
   /** As many as come in one answer: none if the first is too large for that. */
   private int bringWhole(
-      String member, String set, Hash manifest, List<Hash> missing, @Nullable Writing writing)
+      String member, String set, Hash manifest, List<Hash> missing, Blobs.Batch batch)
       throws IOException {
     byte[] answer = ask(member, Question.whole(set, manifest, missing));
     counters.add("fetched_bytes", answer.length);
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(answer));
-    Map<Hash, byte[]> whole = new LinkedHashMap<>();
-    while (in.available() > 0 && whole.size() < missing.size()) {
-      whole.put(missing.get(whole.size()), in.readNBytes(in.readUnsignedShort()));
+    int came = 0;
+    for (; in.available() > 0 && came < missing.size(); came++) {
+      int length = in.readUnsignedShort();
+      int at = answer.length - in.available();
+      batch.put(missing.get(came), new ByteArrayInputStream(answer, at, length));
+      in.skipNBytes(length);
     }
-    if (writing == null) {
-      put(whole);
-    } else {
-      writing.next(whole);
-    }
-    return whole.size();
+    return came;
   }
 
   private List<String> holders(String first) {
@@ -158,42 +127,6 @@ final class Fetch {
       return Shared.await(link.ask(member, question.encode()));
     } finally {
       turn.unlock();
-    }
-  }
-
-  private void put(Map<Hash, byte[]> whole) throws IOException {
-    for (Map.Entry<Hash, byte[]> each : whole.entrySet()) {
-      contents.blobs().put(each.getKey(), new ByteArrayInputStream(each.getValue()));
-    }
-  }
-
-  /** What has come is written while the next is asked for: one answer at a time. */
-  private final class Writing {
-    private CompletableFuture<Void> last = CompletableFuture.completedFuture(null);
-
-    /** Whether something of it was not taken. */
-    private volatile boolean failed;
-
-    void next(Map<Hash, byte[]> whole) throws IOException {
-      end();
-      try {
-        last = CompletableFuture.runAsync(() -> write(whole), disk);
-      } catch (RejectedExecutionException e) {
-        write(whole); // others ask it for so much
-      }
-    }
-
-    private void write(Map<Hash, byte[]> whole) {
-      try {
-        put(whole);
-      } catch (IOException e) {
-        log.debug("what came is not taken, and asked for again", e);
-        failed = true;
-      }
-    }
-
-    void end() throws IOException {
-      Void unused = Shared.await(last);
     }
   }
 

@@ -54,7 +54,7 @@ final class HostSets implements AutoCloseable {
             .map(ClusterLink.Member::name)
             .findFirst()
             .orElseThrow();
-    Fetch fetch = new Fetch(link, contents, counters, disk);
+    Fetch fetch = new Fetch(link, contents, counters);
     shared = new Shared(link, self, table, contents, fetch, counters, tuning);
     answers = new Answers(sets, shared, disk);
     peers = new Peers(link, answers::states, tuning);
@@ -92,7 +92,7 @@ final class HostSets implements AutoCloseable {
   }
 
   private static boolean isLeftOutOtherwise(@Nullable MemberState its, FileSet set) {
-    return its != null && its.excludes() != set.exclude().hashCode();
+    return its != null && its.setup().differences(Setup.of(set)).contains(Setup.EXCLUDE);
   }
 
   /** Has a set go on by another configuration, once nothing is under way that this host began. */

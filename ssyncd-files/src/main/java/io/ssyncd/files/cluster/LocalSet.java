@@ -33,11 +33,11 @@ final class LocalSet implements AutoCloseable {
   private final MemberSteps steps;
   private final Publishing publishing;
   private final Edits edits;
-  private final long settings;
   private final SetMemory memory;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final Thread thread;
 
+  private Setup setup;
   private @Nullable Hash digest;
   private @Nullable Hash read;
   private long readMs;
@@ -65,7 +65,7 @@ final class LocalSet implements AutoCloseable {
     this.steps = new MemberSteps(tree, memory, shared, proposals, this::tell);
     this.publishing = new Publishing(tree, shared, proposals, objection, this::execute);
     this.edits = new Edits(tree, shared, publishing);
-    this.settings = tree.set().toString().hashCode();
+    this.setup = Setup.of(tree.set());
     this.state = blank();
     this.thread = ClusterFiles.thread(this::run, "files-" + name);
     this.memory = memory;
@@ -216,6 +216,7 @@ final class LocalSet implements AutoCloseable {
     digest = null;
     whole = false;
     compared = false;
+    setup = setup.at(tree.set().path());
     try {
       Manifest seen = tree.scan(all);
       shared.counters().add("scans", 1);
@@ -258,20 +259,7 @@ final class LocalSet implements AutoCloseable {
   /** What is told before anything is known. */
   private MemberState blank() {
     return new MemberState(
-        0,
-        false,
-        null,
-        null,
-        0,
-        Progress.NONE,
-        steps.reloaded(),
-        settings,
-        excludes(),
-        Step.cut(unreadable));
-  }
-
-  private long excludes() {
-    return tree.set().exclude().hashCode();
+        0, false, null, null, 0, Progress.NONE, steps.reloaded(), setup, Step.cut(unreadable));
   }
 
   private void tell() {
@@ -288,8 +276,7 @@ final class LocalSet implements AutoCloseable {
         readMs,
         steps.prepared(),
         steps.reloaded(),
-        settings,
-        excludes(),
+        setup,
         Step.cut(text.isEmpty() ? edits.problem() : text));
   }
 

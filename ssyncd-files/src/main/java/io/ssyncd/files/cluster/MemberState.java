@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
- *           | prepared progress | reloaded progress | settings i64 | excludes i64 | text
+ *           | prepared progress | reloaded progress | setup | text
  * digest, read: 0 u8, or 1 u8 and hash[32]
  * progress: version i64 | state u8 | done i32 | why
  * </pre>
@@ -29,8 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param readMs when that was, by the member's clock; 0 for never
  * @param prepared the newest version that it was to write and check
  * @param reloaded the newest one that its service was to read
- * @param settings what its configuration says of the set; equal where that is
- * @param excludes the same of what the set leaves out
+ * @param setup what its configuration says of the set
  * @param text what keeps it from being as the cluster is; empty for nothing
  */
 record MemberState(
@@ -41,8 +40,7 @@ record MemberState(
     long readMs,
     Progress prepared,
     Progress reloaded,
-    long settings,
-    long excludes,
+    Setup setup,
     String text) {
 
   static byte[] encode(SortedMap<String, MemberState> sets) {
@@ -76,8 +74,7 @@ record MemberState(
     out.writeLong(readMs);
     prepared.write(out);
     reloaded.write(out);
-    out.writeLong(settings);
-    out.writeLong(excludes);
+    setup.write(out);
     out.writeUTF(text);
   }
 
@@ -90,8 +87,7 @@ record MemberState(
         in.readLong(),
         Progress.read(in),
         Progress.read(in),
-        in.readLong(),
-        in.readLong(),
+        Setup.read(in),
         in.readUTF());
   }
 

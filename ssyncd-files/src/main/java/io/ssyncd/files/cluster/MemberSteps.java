@@ -108,6 +108,7 @@ final class MemberSteps {
       return;
     }
     try {
+      keepLive();
       if (wanted != null && isToDo(wanted)) {
         shared.catchUp();
         if (!wanted.equals(wanted())) {
@@ -126,6 +127,16 @@ final class MemberSteps {
       stuckWith(number, shared.tuning().retryRefused(), e);
     } catch (IOException e) {
       stuckWith(number, shared.tuning().retry(), e);
+    }
+  }
+
+  /** Somebody may have deleted the contents on all members: the next version needs a way back. */
+  private void keepLive() throws IOException, RefusedException {
+    long live = tree.live();
+    Hash held = live == 0 ? null : manifestOf(live);
+    if (held != null && !contents.blobs().has(held)) {
+      log.warn("{}: version {} was not kept any more, and is kept anew", name, live);
+      Hash unused = contents.keep(name, "held", tree::keepLive);
     }
   }
 
@@ -201,7 +212,7 @@ final class MemberSteps {
                     .bring(
                         name,
                         its,
-                        tree.missing(manifest),
+                        manifest.contents(),
                         author,
                         left -> working(number, all - left));
                 return manifest;
@@ -396,6 +407,6 @@ final class MemberSteps {
 
   private boolean isHere(SetVersion version) throws IOException {
     return contents.blobs().has(version.manifest())
-        && tree.missing(contents.load(version.manifest()).manifest()).isEmpty();
+        && contents.blobs().missing(contents.load(version.manifest()).contents()).isEmpty();
   }
 }

@@ -9,8 +9,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.SortedSet;
-import java.util.TreeSet;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /** What operators should look at, of one set; the codes are stable. */
 final class Warnings {
@@ -40,17 +41,22 @@ final class Warnings {
     SetVersion current = sets.shared().table().of(set.name()).current();
     List<ClusterLink.Member> members = Peers.members(sets.shared().link(), set);
     List<String> copies = new ArrayList<>();
-    SortedSet<String> others = new TreeSet<>(withoutFiles());
+    SortedMap<String, String> others = new TreeMap<>();
+    withoutFiles().forEach(member -> others.put(member, "has no section files"));
     for (ClusterLink.Member member : members) {
       MemberState state = sets.peers().state(member, set.name());
       if (state == null) {
         if (sets.peers().isHeard(member)) {
-          others.add(member.name());
+          others.put(member.name(), "has no such set");
         }
         continue;
       }
-      if (state.settings() != local.state().settings()) {
-        others.add(member.name());
+      Setup own = local.state().setup();
+      List<String> keys = own.differences(state.setup());
+      if (!member.self() && own.sharesDirectoryWith(state.setup())) {
+        others.put(member.name(), "uses the very same directory, which is no second copy");
+      } else if (!keys.isEmpty()) {
+        others.put(member.name(), "differs in " + String.join(", ", keys));
       }
       if (current != null && state.live() == current.number()) {
         copies.add(member.name());
@@ -70,9 +76,9 @@ final class Warnings {
     if (!others.isEmpty()) {
       add(
           "files-differ",
-          "it is configured otherwise, or not at all, on "
-              + String.join(", ", others)
-              + ": its section is to be the same on all members");
+          others.entrySet().stream()
+              .map(each -> each.getKey() + " " + each.getValue())
+              .collect(Collectors.joining("; ")));
     }
     if (members.size() > 1 && copies.size() == 1) {
       add(

@@ -1,5 +1,6 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Blobs;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
@@ -48,22 +49,41 @@ final class Collector {
   /** Keeps what was read a moment ago. */
   void keep(Path root, Manifest read) throws IOException, RefusedException {
     Set<Hash> missing = new HashSet<>(blobs.missing(read.contents()));
-    try (OpenTree tree = new OpenTree(root, Steps.UNHEARD)) {
+    try (OpenTree tree = new OpenTree(root, Steps.UNHEARD);
+        Blobs.Batch batch = blobs.batch()) {
       for (TreeEntry entry : read.entries()) {
         Hash hash = entry.hash();
-        if (hash != null && missing.remove(hash)) {
-          keep(tree, entry.path(), hash);
+        if (hash != null && missing.remove(hash) && !keep(tree, entry.path(), hash, batch)) {
+          throw new RefusedException(Reason.BUSY, entry.path() + " was changed while it was read");
         }
       }
     }
     blobs.sync();
   }
 
-  private void keep(OpenTree tree, String path, Hash hash) throws IOException, RefusedException {
+  /** Keeps what a tree still has of a version. */
+  void keepAgain(Path root, Manifest version, Found live) throws IOException {
+    Set<Hash> missing = new HashSet<>(blobs.missing(version.contents()));
+    try (OpenTree tree = new OpenTree(root, Steps.UNHEARD);
+        Blobs.Batch batch = blobs.batch()) {
+      for (TreeEntry entry : live.entries.values()) {
+        Hash hash = entry.hash();
+        if (hash != null && missing.contains(hash) && keep(tree, entry.path(), hash, batch)) {
+          missing.remove(hash);
+        }
+      }
+    }
+    blobs.sync();
+  }
+
+  /** Whether the file still has these contents. */
+  private static boolean keep(OpenTree tree, String path, Hash hash, Blobs.Batch batch)
+      throws IOException {
     try (InputStream contents = tree.read(path)) {
-      blobs.put(hash, contents);
+      batch.put(hash, contents);
+      return true;
     } catch (NoSuchFileException | NotDirectoryException | DiskBlobs.OtherContentsException e) {
-      throw new RefusedException(Reason.BUSY, path + " was changed while it was read");
+      return false;
     }
   }
 }

@@ -1,7 +1,6 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSet;
-import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
@@ -13,7 +12,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntConsumer;
@@ -210,12 +208,15 @@ public final class DiskTree implements LocalTree {
     new Collector(blobs).keep(from, next);
   }
 
-  // ---- from the others to here ----
-
   @Override
-  public Set<Hash> missing(Manifest next) {
-    return new LinkedHashSet<>(blobs.missing(next.contents()));
+  public Manifest keepLive() throws IOException, RefusedException {
+    Found now = find(false);
+    Manifest version = marks.live().manifest();
+    new Collector(blobs).keepAgain(set.path(), version, now);
+    return version;
   }
+
+  // ---- from the others to here ----
 
   @Override
   public void stage(long version, Manifest next, IntConsumer done)

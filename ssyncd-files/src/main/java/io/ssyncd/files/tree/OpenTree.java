@@ -96,10 +96,10 @@ final class OpenTree implements Closeable {
     above(path).deleteDirectory(name(path));
   }
 
-  /** Gives a directory the owner, the group and the mode that it should have. */
-  void setOwnerAndMode(TreeEntry directory) throws IOException {
-    steps.next("chmod " + directory.path());
-    owners.set(view(directory.path()), directory);
+  /** Gives a directory the owner, the group and the mode that an entry says. */
+  void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
+    steps.next("chmod " + path);
+    owners.set(view(path), directory);
   }
 
   /** Gives a file the time that it should have, if it has another one and is as it was seen. */

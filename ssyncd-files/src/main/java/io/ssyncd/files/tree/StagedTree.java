@@ -7,7 +7,9 @@ import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.log.OwnFiles;
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
@@ -22,7 +24,11 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.security.MessageDigest;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntConsumer;
@@ -42,6 +48,7 @@ final class StagedTree {
   private final DiskBlobs blobs;
   private final Steps steps;
   private final Owners owners = new Owners();
+  private final Set<String> directories = new HashSet<>();
 
   StagedTree(Path own, long version, DiskBlobs blobs, Steps steps) {
     this.own = own;
@@ -65,7 +72,7 @@ final class StagedTree {
     int written = 0;
     for (TreeEntry entry : next.entries()) {
       boolean differs = !entry.matches(live.entries.get(entry.path()));
-      if (whole || differs && entry.type() != Type.DIRECTORY) {
+      if (whole || differs) {
         write(entry);
         done.accept(++written);
       }
@@ -118,6 +125,38 @@ final class StagedTree {
     return Files.exists(root.resolve(path), LinkOption.NOFOLLOW_LINKS);
   }
 
+  /**
+   * A directory in here with all that is below it, for one rename to bring them all.
+   *
+   * @return nothing if it is not here, or holds what the version has not
+   */
+  List<TreeEntry> below(TreeEntry directory, Map<String, TreeEntry> version) {
+    List<TreeEntry> all = new ArrayList<>(List.of(directory));
+    for (int at = 0; at < all.size(); at++) {
+      if (all.get(at).type() == Type.DIRECTORY && !addNames(all.get(at).path(), version, all)) {
+        return List.of();
+      }
+    }
+    return all;
+  }
+
+  private boolean addNames(String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
+    Path directory = root.resolve(path);
+    String[] names =
+        Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? directory.toFile().list() : null;
+    if (names == null) {
+      return false;
+    }
+    for (String name : names) {
+      TreeEntry entry = version.get(path + "/" + name);
+      if (entry == null) {
+        return false;
+      }
+      to.add(entry);
+    }
+    return true;
+  }
+
   private Path above(String path) {
     return root.resolve(TreeRules.parent(path));
   }
@@ -125,9 +164,9 @@ final class StagedTree {
   /** Puts something into its place in here. */
   private void write(TreeEntry entry) throws IOException {
     Path to = unfinished.resolve(entry.path());
-    Path above = unfinished.resolve(TreeRules.parent(entry.path()));
-    if (!Files.isDirectory(above)) {
-      Files.createDirectories(above);
+    String above = TreeRules.parent(entry.path());
+    if (directories.add(above)) {
+      Files.createDirectories(unfinished.resolve(above));
     }
     make(entry, to);
   }
@@ -149,21 +188,25 @@ final class StagedTree {
         Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
     owners.set(view, entry);
     if (entry.type() == Type.FILE) {
-      view.setTimes(FileTime.fromMillis(entry.modifiedMs()), null, null);
+      FileTime modified = FileTime.fromMillis(entry.modifiedMs());
+      view.setTimes(modified, FileTime.from(Instant.now()), null); // without both, Java asks first
     }
   }
 
   private void copy(TreeEntry entry, Path made) throws IOException {
     Hash hash = Objects.requireNonNull(entry.hash());
     MessageDigest digest = Hash.digest();
-    try (FileChannel from = blobs.open(hash);
+    byte[] piece = Contents.piece().array();
+    try (InputStream from = blobs.open(hash);
         FileChannel to = OwnFiles.create(made)) {
-      ByteBuffer piece = Contents.piece();
-      while (from.read(piece.clear()) > 0) {
-        digest.update(piece.flip());
-        Contents.write(to, piece.rewind());
-        blobs.pace.wrote(own, piece.limit());
+      for (int read = from.read(piece); read >= 0; read = from.read(piece)) {
+        digest.update(piece, 0, read);
+        Contents.write(to, ByteBuffer.wrap(piece, 0, read));
+        blobs.pace.wrote(own, read);
       }
+    } catch (EOFException e) {
+      blobs.doubt(hash);
+      throw e;
     }
     if (!Contents.is(digest, hash)) {
       blobs.doubt(hash);

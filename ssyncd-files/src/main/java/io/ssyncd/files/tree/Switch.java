@@ -10,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -35,6 +36,7 @@ final class Switch {
   private final OpenTree tree;
   private final OpenTree own;
   private final Set<String> abandoned = new TreeSet<>();
+  private final Set<String> brought = new HashSet<>();
   private final List<String> undone = new ArrayList<>();
   private boolean putAside;
 
@@ -82,7 +84,9 @@ final class Switch {
       }
     }
     for (TreeEntry entry : wanted.values()) {
-      if (entry.type() == Type.DIRECTORY) {
+      if (brought.contains(entry.path())) {
+        noteIfUndone(entry, null);
+      } else if (entry.type() == Type.DIRECTORY) {
         placeDirectory(entry);
       } else {
         place(entry);
@@ -162,12 +166,28 @@ final class Switch {
   private void placeDirectory(TreeEntry entry) throws IOException {
     if (stat(entry.path()) == null) {
       noteIfUndone(entry, null);
-      staged.make(entry);
-      tree.take(own, StagedTree.MADE, entry.path());
+      bringDirectory(entry);
     } else if (!entry.matches(live.entries.get(entry.path()))) {
       noteIfUndone(entry, live.entries.get(entry.path()));
-      tree.setOwnerAndMode(entry);
+      tree.setOwnerAndMode(entry.path(), entry);
     }
+  }
+
+  /** A new one comes with what is staged in it, by one rename. */
+  private void bringDirectory(TreeEntry entry) throws IOException {
+    List<TreeEntry> all = staged.below(entry, wanted);
+    if (all.isEmpty()) {
+      staged.make(entry);
+      tree.take(own, StagedTree.MADE, entry.path());
+      return;
+    }
+    for (TreeEntry each : all) {
+      brought.add(each.path());
+      if (each.type() == Type.DIRECTORY) {
+        own.setOwnerAndMode(version + "/" + each.path(), each);
+      }
+    }
+    tree.take(own, version + "/" + entry.path(), entry.path());
   }
 
   private void place(TreeEntry entry) throws IOException {

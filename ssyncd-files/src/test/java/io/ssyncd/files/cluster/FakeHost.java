@@ -46,6 +46,7 @@ final class FakeHost {
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
   private long version;
+  private Manifest held = Manifest.EMPTY;
   private @Nullable Manifest journal;
   private long journalVersion;
   private boolean edited = true;
@@ -164,6 +165,7 @@ final class FakeHost {
       live.put(entry.path(), new String(bytes, StandardCharsets.UTF_8));
     }
     version = number;
+    held = next;
     journal = null;
   }
 
@@ -314,13 +316,17 @@ final class FakeHost {
     }
 
     @Override
-    public Set<Hash> missing(Manifest next) {
+    public Manifest keepLive() {
       synchronized (FakeHost.this) {
-        Set<Hash> missing = new HashSet<>();
-        next.entries().forEach(entry -> missing.add(entry.hash()));
-        missing.removeAll(blobs.keySet());
-        return missing;
+        alive();
+        live.values().forEach(text -> add(text.getBytes(StandardCharsets.UTF_8)));
+        return held;
       }
+    }
+
+    @Override
+    public List<Hash> missing(Collection<Hash> some) {
+      return some.stream().filter(hash -> !has(hash)).toList();
     }
 
     @Override
@@ -328,7 +334,7 @@ final class FakeHost {
         throws IOException, RefusedException {
       synchronized (FakeHost.this) {
         step("stage");
-        if (!missing(next).isEmpty()) {
+        if (!missing(next.contents()).isEmpty()) {
           throw new IOException("contents are missing");
         }
         check(next);
@@ -371,6 +377,7 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         alive();
         version = number;
+        held = ours;
       }
     }
 
@@ -415,10 +422,16 @@ final class FakeHost {
     }
 
     @Override
-    public boolean has(Hash hash) {
-      synchronized (FakeHost.this) {
-        return blobs.containsKey(hash);
-      }
+    public Batch batch() {
+      return new Batch() {
+        @Override
+        public void put(Hash promised, InputStream from) throws IOException {
+          Process.this.put(promised, from);
+        }
+
+        @Override
+        public void close() {}
+      };
     }
 
     @Override

@@ -41,7 +41,8 @@ class LeaderStepsTest {
   }
 
   private static MemberState state(long live, Progress prepared, Progress reloaded) {
-    return new MemberState(live, true, null, null, 0, prepared, reloaded, 0, 0, "");
+    return new MemberState(
+        live, true, null, null, 0, prepared, reloaded, new Setup(List.of(), ""), "");
   }
 
   private void prepared(String member, Progress.State state, String why) {

@@ -44,6 +44,14 @@ class CheckTest {
   }
 
   @Test
+  void whatItWritesIntoANewDirectoryDoesNotGoLive() throws Exception {
+    Manifest next = one.write("new/a", "1").write("new/deep/b", "1").write("more/c", "1").collect();
+    check("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
+    two.take(7, next, one);
+    assertThat(ManifestCodec.digest(two.tree().scan(true))).isEqualTo(ManifestCodec.digest(next));
+  }
+
+  @Test
   void itSeesTheVersionAtItsRealPath_andWhatThisHostHasAlone() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.take(7, one.collect(), one);

@@ -3,14 +3,18 @@ package io.ssyncd.files.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.files.Blobs;
 import io.ssyncd.files.Hash;
 import java.io.ByteArrayInputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,8 +35,27 @@ class DiskBlobsTest {
     blobs = new DiskBlobs(dir.resolve("blobs"), 0);
   }
 
+  private List<Path> files() {
+    return Arrays.stream(dir.resolve("blobs").toFile().listFiles()).map(File::toPath).toList();
+  }
+
+  /** The only one. */
   private Path file() {
-    return dir.resolve("blobs/" + HASH);
+    assertThat(files()).hasSize(1);
+    return files().get(0);
+  }
+
+  private void restart() {
+    blobs = new DiskBlobs(dir.resolve("blobs"), 0);
+  }
+
+  private List<Hash> putTogether(List<byte[]> all) throws IOException {
+    try (Blobs.Batch batch = blobs.batch()) {
+      for (byte[] each : all) {
+        batch.put(Hash.of(each), new ByteArrayInputStream(each));
+      }
+    }
+    return all.stream().map(Hash::of).toList();
   }
 
   private void put() throws IOException {
@@ -60,30 +83,62 @@ class DiskBlobsTest {
     new Random(size).nextBytes(bytes);
     Hash its = Hash.of(bytes);
     blobs.put(its, new ByteArrayInputStream(bytes));
-    Files.delete(dir.resolve("blobs/" + its));
+    StagedTree.deleteAll(dir.resolve("blobs"));
+    assertThat(blobs.has(its)).isFalse();
     blobs.put(its, new ByteArrayInputStream(bytes));
     assertThat(blobs.read(its, 0, 100_000)).isEqualTo(bytes);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {5, 100_000})
-  void whatWasNotPromisedIsNotKept(int size) {
+  void whatWasNotPromisedIsNotKept(int size) throws Exception {
     assertThatThrownBy(() -> blobs.put(HASH, new ByteArrayInputStream(new byte[size])))
         .isInstanceOf(IOException.class);
     assertThat(blobs.has(HASH)).isFalse();
-    assertThat(dir.resolve("blobs")).isEmptyDirectory();
+    put();
+    assertThat(files()).hasSize(1);
   }
 
   /** As a loss of power leaves it. */
   @Test
-  void aDamagedOneIsNotThere_andCanBePutAnew() throws Exception {
-    put();
-    Files.write(file(), new byte[KEY.length]);
-    blobs = new DiskBlobs(dir.resolve("blobs"), 0);
-    assertThatThrownBy(() -> blobs.read(HASH, 0, 100)).isInstanceOf(IOException.class);
-    assertThat(blobs.has(HASH)).isFalse();
-    put();
-    assertThat(blobs.read(HASH, 0, 100)).isEqualTo(KEY);
+  void whereverAPackIsDamagedOrCut_nothingWrongIsRead_andAllCanBePutAnew() throws Exception {
+    byte[] other = {1, 2, 3};
+    putTogether(List.of(other, KEY));
+    Path pack = file();
+    byte[] good = Files.readAllBytes(pack);
+    for (int at = 0; at < 2 * good.length; at++) {
+      byte[] bad = Arrays.copyOf(good, Math.min(at, good.length));
+      if (at >= good.length) {
+        bad[at - good.length] ^= (byte) 0x80;
+      }
+      Files.delete(file());
+      Files.write(pack, bad);
+      restart();
+      List<Hash> missing = blobs.missing(List.of(Hash.of(other), HASH));
+      assertThat(missing).as("at %d", at).isNotEmpty();
+      assertThatThrownBy(() -> blobs.read(missing.get(0), 0, 9)).isInstanceOf(IOException.class);
+
+      put();
+      restart(); // with the damaged one beside the good one
+      blobs.keep(List.of(HASH));
+      assertThat(blobs.read(HASH, 0, 100)).as("at %d", at).isEqualTo(KEY);
+    }
+  }
+
+  @Test
+  void manySmallOnesShareFewFiles_andALargeOneHasItsOwn() throws Exception {
+    Random random = new Random(1);
+    List<byte[]> all = new ArrayList<>();
+    for (int i = 0; i < 300; i++) {
+      all.add(new byte[i == 150 ? 70_000 : 10_000]);
+      random.nextBytes(all.get(i));
+    }
+    List<Hash> hashes = putTogether(all);
+    restart();
+    assertThat(files()).hasSize(4).contains(dir.resolve("blobs/" + hashes.get(150)));
+    for (int i = 0; i < all.size(); i++) {
+      assertThat(blobs.read(hashes.get(i), 0, 100_000)).isEqualTo(all.get(i));
+    }
   }
 
   @Test
@@ -113,20 +168,24 @@ class DiskBlobsTest {
     assertThat(blobs.has(its)).isTrue();
     put();
 
-    Path left = Files.createFile(dir.resolve("blobs/" + HASH + ".7.new"));
-    blobs = new DiskBlobs(dir.resolve("blobs"), 0);
+    Path left = Files.createFile(dir.resolve("blobs/7.new"));
+    restart();
     blobs.keep(List.of(HASH));
     assertThat(left).doesNotExist();
     assertThat(blobs.has(HASH)).isTrue();
   }
 
   @Test
-  void whatNobodyNamesGoes() throws Exception {
-    put();
+  void whatNobodyNamesLeavesTheDisk_alsoFromAPack() throws Exception {
     byte[] other = {1};
-    blobs.put(Hash.of(other), new ByteArrayInputStream(other));
-    blobs.keep(List.of(HASH));
-    assertThat(blobs.has(HASH)).isTrue();
-    assertThat(blobs.has(Hash.of(other))).isFalse();
+    putTogether(List.of(KEY, other, new byte[70_000]));
+
+    blobs.keep(List.of(Hash.of(other)));
+
+    assertThat(blobs.has(HASH)).isFalse();
+    assertThat(Files.readString(file(), StandardCharsets.ISO_8859_1)).doesNotContain("private");
+    assertThat(blobs.read(Hash.of(other), 0, 100)).isEqualTo(other);
+    restart();
+    assertThat(blobs.read(Hash.of(other), 0, 100)).isEqualTo(other);
   }
 }

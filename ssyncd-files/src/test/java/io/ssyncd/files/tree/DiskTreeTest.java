@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
@@ -255,13 +254,45 @@ class DiskTreeTest {
   }
 
   @Test
-  void contentsThatSomebodyDeletedAreMissing() throws Exception {
+  void contentsThatSomebodyDeletedAreKeptAnew_asFarAsTheLiveTreeHasThem() throws Exception {
     Manifest first = one.write("a", "1").write("b", "2").collect();
-    Hash gone = first.entries().get(1).hash();
-    assertThat(one.tree().missing(first)).isEmpty();
-    Files.delete(dir.resolve("one/data/blobs/" + gone));
-    assertThat(one.tree().missing(first)).containsExactly(gone);
-    assertThat(one.tree().missing(one.collect())).isEmpty();
+    one.tree().acknowledge(7, first);
+    StagedTree.deleteAll(dir.resolve("one/data/blobs"));
+    assertThat(one.blobs.missing(first.contents())).hasSize(2);
+    one.write("b", "edited");
+
+    assertThat(one.tree().keepLive()).isEqualTo(first);
+
+    assertThat(one.blobs.missing(first.contents())).containsExactly(first.entries().get(1).hash());
+  }
+
+  @Test
+  void aNewDirectoryComesByOneRename() throws Exception {
+    one.write("new/a", "1").write("new/deep/b", "2").write("new-c", "3").link("new/link", "a");
+    Files.setAttribute(one.etc.resolve("new/deep"), "unix:mode", 0710);
+    List<String> steps = new ArrayList<>();
+    two.open(steps::add);
+
+    two.take(7, one.collect(), one);
+
+    assertThat(steps)
+        .filteredOn(step -> step.startsWith("rename new"))
+        .containsExactly("rename new", "rename new-c");
+    assertEqual();
+  }
+
+  /** Of such a one only the changed files are staged. */
+  @Test
+  void aDirectoryThatWasDeletedAfterTheStagingComesWhole() throws Exception {
+    one.write("dir/a", "1").write("dir/b", "1").write("other", "1");
+    Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
+    two.take(7, one.collect(), one);
+    Manifest next = one.write("dir/a", "2").collect();
+    two.fetch(next, one);
+    two.tree().stage(8, next);
+    StagedTree.deleteAll(two.etc.resolve("dir"));
+    two.open(Steps.UNHEARD).switchTo(8, next, null);
+    assertEqual();
   }
 
   /** The leader gives a member time for as long as that gets on. */

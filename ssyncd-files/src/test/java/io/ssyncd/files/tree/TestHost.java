@@ -74,7 +74,7 @@ final class TestHost implements AutoCloseable {
   }
 
   void fetch(Manifest next, TestHost from) throws IOException {
-    for (Hash hash : tree().missing(next)) {
+    for (Hash hash : blobs.missing(next.contents())) {
       byte[] all = from.blobs.read(hash, 0, Integer.MAX_VALUE);
       blobs.put(hash, new ByteArrayInputStream(all));
     }

@@ -122,7 +122,7 @@ class FilesFaultTest {
     Path blobs = (victim == author ? member("other") : victim).data().resolve("files/blobs");
     Path many = Files.createDirectory(dir.resolve("many-of-" + who));
     for (int i = 0; i < MANY; i++) {
-      Files.writeString(many.resolve("f" + i), first + i + " ".repeat(40_000));
+      Files.writeString(many.resolve("f" + i), first + i + " ".repeat(70_000));
     }
     Set<String> before = names(blobs);
     Files.move(many, sets.files(author).resolve("many"));

@@ -54,6 +54,24 @@ class FilesMishapTest {
     assertThat(sets.awaitEverywhere("main", "deployed")).containsKey("kept");
   }
 
+  @Test
+  void contentsThatAreDeletedOnAllMembersAreKeptAnew_soThereIsAWayBack() throws Exception {
+    Member author = members.get(0);
+    sets.edit(author, "main", "good");
+    sets.awaitEverywhere("main", "good");
+    for (Member member : members) {
+      Path blobs = member.data().resolve("files/blobs");
+      Files.move(blobs, dir.resolve("deleted-of-" + member.name()));
+    }
+    sets.gate(members.get(1)).set("fails");
+    sets.edit(author, "main", "bad");
+    sets.cluster.awaitThat("it is taken back", () -> sets.text(author, "main").equals("good"));
+    sets.gate(members.get(1)).unset("fails");
+
+    sets.edit(author, "main", "better");
+    assertThat(sets.awaitEverywhere("main", "better")).containsKey("kept");
+  }
+
   /** Its old files are no edit of the new ones. */
   @Test
   void whatOneMemberTriedAndUndidComesFromAnother() throws Exception {

@@ -1,0 +1,79 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * How a member has set a set up, as far as others compare that: value i32 of each key | directory.
+ *
+ * @param values a hash of each key's, in the order of {@link #KEYS}
+ * @param directory the same for members that use one directory of one host; empty if it is missing
+ */
+record Setup(List<Integer> values, String directory) {
+  static final String EXCLUDE = "exclude";
+
+  private static final List<String> KEYS =
+      List.of("path", "members", "check", "reload", "collect", EXCLUDE, "settle", "keep");
+
+  /** Without a look at the disk. */
+  static Setup of(FileSet set) {
+    return new Setup(
+        Stream.of(
+                set.path(),
+                set.members(),
+                set.check(),
+                set.reload(),
+                set.auto(),
+                set.exclude(),
+                set.settle(),
+                set.keep())
+            .map(value -> value.toString().hashCode())
+            .toList(),
+        "");
+  }
+
+  /** The same, with the directory that is at a path now. */
+  Setup at(Path path) {
+    try {
+      String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
+      return new Setup(values, host + Files.getAttribute(path, "fileKey"));
+    } catch (IOException e) {
+      return new Setup(values, ""); // the scan says why
+    }
+  }
+
+  /** The keys that another member has other values of. */
+  List<String> differences(Setup other) {
+    return IntStream.range(0, KEYS.size())
+        .filter(key -> !values.get(key).equals(other.values.get(key)))
+        .mapToObj(KEYS::get)
+        .toList();
+  }
+
+  boolean sharesDirectoryWith(Setup other) {
+    return !directory.isEmpty() && directory.equals(other.directory);
+  }
+
+  void write(DataOutputStream out) throws IOException {
+    for (int value : values) {
+      out.writeInt(value);
+    }
+    out.writeUTF(directory);
+  }
+
+  static Setup read(DataInputStream in) throws IOException {
+    List<Integer> values = new ArrayList<>();
+    while (values.size() < KEYS.size()) {
+      values.add(in.readInt());
+    }
+    return new Setup(List.copyOf(values), in.readUTF());
+  }
+}

@@ -1,0 +1,201 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The files of a directory of contents, and which holds what: each is a {@link Pack}, or is named
+ * by the hash of all that is in it. After a loss of power some may be damaged, so contents of
+ * another process are read once before they are relied on, and damaged ones are not there.
+ * Thread-safe.
+ */
+final class BlobFiles {
+  private static final Logger log = LoggerFactory.getLogger(BlobFiles.class);
+
+  private static final String UNFINISHED = ".new";
+  private static final Pattern HASH = Pattern.compile("[0-9a-f]{64}");
+
+  private final Path directory;
+  private final Map<Hash, Place> places = new HashMap<>();
+  private final Set<Hash> unread = new HashSet<>();
+  private boolean listed;
+  private long begun;
+
+  /** Writes a file of the directory. */
+  @FunctionalInterface
+  interface Writing {
+    void to(FileChannel file) throws IOException;
+  }
+
+  BlobFiles(Path directory) {
+    this.directory = directory;
+  }
+
+  /** Where contents are, unless somebody has deleted that file; null if nowhere. */
+  synchronized @Nullable Place find(Hash hash) throws IOException {
+    list();
+    Place place = places.get(hash);
+    if (place != null && unread.contains(hash) && !place.holds(hash)) {
+      log.warn("{} in {} is damaged, and fetched anew where it is needed", hash, place.file());
+      places.remove(hash);
+      place = null;
+    }
+    unread.remove(hash);
+    return place;
+  }
+
+  /** Reads contents from one of their bytes on, also if they move meanwhile. */
+  synchronized InputStream open(Hash hash, long offset) throws IOException {
+    Place place = find(hash);
+    if (place == null) {
+      throw new NoSuchFileException(directory.toString(), null, "it has not " + hash);
+    }
+    return place.open(offset);
+  }
+
+  /** Has contents read again before they are next relied on. */
+  synchronized void doubt(Hash hash) {
+    unread.add(hash);
+  }
+
+  private void list() throws IOException {
+    if (listed) {
+      return;
+    }
+    for (Path file : files()) {
+      for (Map.Entry<Hash, Place> each : read(file).entrySet()) {
+        Place other = places.get(each.getKey()); // which may have been replaced for its damage
+        if (other == null || !other.holds(each.getKey())) {
+          places.put(each.getKey(), each.getValue());
+        }
+      }
+    }
+    unread.addAll(places.keySet());
+    listed = true;
+  }
+
+  private List<Path> files() throws IOException {
+    List<Path> files = new ArrayList<>();
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(directory)) {
+      all.forEach(files::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+    files.removeIf(file -> file.toString().endsWith(UNFINISHED));
+    return files;
+  }
+
+  private static Map<Hash, Place> read(Path file) throws IOException {
+    String name = file.getFileName().toString();
+    if (HASH.matcher(name).matches()) {
+      Hash hash = Hash.read(ByteBuffer.wrap(HexFormat.of().parseHex(name)));
+      return Map.of(hash, new Place(file, 0, Files.size(file)));
+    }
+    return name.endsWith(Pack.SUFFIX) ? Pack.read(file) : Map.of();
+  }
+
+  /** Adds a file, of mode 0600, if it can be written to its end. */
+  void add(String name, Writing writing) throws IOException {
+    Path next = begin();
+    try {
+      try (FileChannel to = OwnFiles.create(next)) {
+        writing.to(to);
+      }
+      end(next, directory.resolve(name));
+    } catch (IOException | RuntimeException e) {
+      Files.deleteIfExists(next);
+      throw e;
+    }
+  }
+
+  /**
+   * What another process had begun is deleted when this one first writes: before, the directory may
+   * be that of another daemon.
+   */
+  private synchronized Path begin() throws IOException {
+    OwnFiles.makeDirectory(directory);
+    if (begun == 0) {
+      try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + UNFINISHED)) {
+        for (Path each : left) {
+          Files.delete(each);
+        }
+      }
+    }
+    return directory.resolve(++begun + UNFINISHED);
+  }
+
+  private synchronized void end(Path written, Path file) throws IOException {
+    list();
+    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+    Map<Hash, Place> its = read(file);
+    places.putAll(its);
+    unread.removeAll(its.keySet());
+  }
+
+  /** Forgets all but these; says which files there are, for {@link #sweep}. */
+  synchronized List<Path> retain(Collection<Hash> named) throws IOException {
+    Path unused = begin();
+    list();
+    places.keySet().retainAll(new HashSet<>(named));
+    unread.retainAll(places.keySet());
+    return files();
+  }
+
+  /** Leaves nothing of a file on the disk that is forgotten: it may be a private key. */
+  synchronized void sweep(Path file) throws IOException {
+    Map<Hash, Place> all = read(file);
+    List<Hash> used =
+        all.keySet().stream()
+            .filter(hash -> Objects.equals(all.get(hash), places.get(hash)))
+            .toList();
+    if (!used.isEmpty() && used.size() == all.size()) {
+      return;
+    }
+    Pack rest = new Pack();
+    for (Hash hash : used) {
+      if (find(hash) != null) {
+        try (InputStream from = open(hash, 0)) {
+          rest.add(hash, from.readAllBytes());
+        }
+      }
+    }
+    if (!rest.isEmpty()) {
+      addForGood(rest);
+    }
+    Files.deleteIfExists(file);
+  }
+
+  private void addForGood(Pack pack) throws IOException {
+    add(
+        pack.name(),
+        to -> {
+          pack.write(to);
+          to.force(true);
+        });
+    try (FileChannel names = FileChannel.open(directory)) {
+      names.force(true);
+    }
+  }
+}

@@ -1,0 +1,105 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Hash;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.WritableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * Small contents that came together, for one file: to make a file costs more than to write 10 KB
+ * into it. It is named by the hash of its table, and never changed. Big-endian:
+ *
+ * <pre>
+ * pack:  table | contents[n]
+ * table: n u32 | (hash[32] | length u32)[n]
+ * </pre>
+ *
+ * Not thread-safe.
+ */
+final class Pack {
+  static final String SUFFIX = ".pack";
+
+  /** So much is written anew when one of its contents is dropped. */
+  private static final int FULL_BYTES = 1024 * 1024;
+
+  private static final int ROW_BYTES = Hash.LENGTH + Integer.BYTES;
+
+  private final Map<Hash, byte[]> contents = new LinkedHashMap<>();
+  private int bytes = Integer.BYTES;
+
+  void add(Hash hash, byte[] its) {
+    if (contents.putIfAbsent(hash, its) == null) {
+      bytes += ROW_BYTES + its.length;
+    }
+  }
+
+  boolean isEmpty() {
+    return contents.isEmpty();
+  }
+
+  boolean isFull() {
+    return bytes >= FULL_BYTES;
+  }
+
+  int bytes() {
+    return bytes;
+  }
+
+  String name() {
+    return name(table());
+  }
+
+  private static String name(byte[] table) {
+    return Hash.of(table) + SUFFIX;
+  }
+
+  private byte[] table() {
+    ByteBuffer table = ByteBuffer.allocate(Integer.BYTES + contents.size() * ROW_BYTES);
+    table.putInt(contents.size());
+    contents.forEach((hash, its) -> table.put(hash.bytes().toArray()).putInt(its.length));
+    return table.array();
+  }
+
+  void write(WritableByteChannel to) throws IOException {
+    ByteBuffer piece = Contents.piece().clear();
+    Contents.write(to, ByteBuffer.wrap(table()));
+    for (byte[] each : contents.values()) {
+      if (each.length > piece.remaining()) {
+        Contents.write(to, piece.flip());
+        piece.clear();
+      }
+      piece.put(each);
+    }
+    Contents.write(to, piece.flip());
+  }
+
+  /** What the table of one says; nothing if that is damaged. */
+  static Map<Hash, Place> read(Path file) throws IOException {
+    ByteBuffer table;
+    try (InputStream from = Files.newInputStream(file)) {
+      byte[] head = from.readNBytes(Integer.BYTES);
+      int count = head.length < Integer.BYTES ? 0 : ByteBuffer.wrap(head).getInt();
+      if (count <= 0 || count > FULL_BYTES / ROW_BYTES + 1) {
+        return Map.of();
+      }
+      table = ByteBuffer.allocate(Integer.BYTES + count * ROW_BYTES);
+      table.put(head).put(from.readNBytes(table.remaining())).position(Integer.BYTES);
+    }
+    if (!file.endsWith(name(table.array()))) {
+      return Map.of();
+    }
+    Map<Hash, Place> places = new LinkedHashMap<>();
+    for (long offset = table.limit(); table.hasRemaining(); ) {
+      Hash hash = Hash.read(table);
+      Place place = new Place(file, offset, table.getInt());
+      places.put(hash, place);
+      offset += place.length();
+    }
+    return places;
+  }
+}

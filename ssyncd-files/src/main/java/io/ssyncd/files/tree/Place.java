@@ -1,0 +1,61 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Hash;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+
+/** Where some contents lie: a piece of a file, or all of it. */
+record Place(Path file, long offset, long length) {
+  /** Reads them from one of their bytes on; an {@link EOFException} if the file was cut short. */
+  InputStream open(long from) throws IOException {
+    FileChannel channel = FileChannel.open(file);
+    return new InputStream() {
+      private long at = from;
+
+      @Override
+      public int read(byte[] to, int start, int most) throws IOException {
+        if (at >= length) {
+          return -1;
+        }
+        int wanted = (int) Math.min(most, length - at);
+        int read = channel.read(ByteBuffer.wrap(to, start, wanted), offset + at);
+        if (read < 0) {
+          throw new EOFException(file + " was cut short");
+        }
+        at += read;
+        return read;
+      }
+
+      @Override
+      public int read() throws IOException {
+        byte[] one = new byte[1];
+        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xFF;
+      }
+
+      @Override
+      public void close() throws IOException {
+        channel.close();
+      }
+    };
+  }
+
+  /** Whether these contents are there, as a reading of them shows. */
+  boolean holds(Hash hash) throws IOException {
+    MessageDigest digest = Hash.digest();
+    byte[] piece = Contents.piece().array();
+    try (InputStream from = open(0)) {
+      for (int read = from.read(piece); read >= 0; read = from.read(piece)) {
+        digest.update(piece, 0, read);
+      }
+    } catch (NoSuchFileException | EOFException e) {
+      return false;
+    }
+    return Contents.is(digest, hash);
+  }
+}

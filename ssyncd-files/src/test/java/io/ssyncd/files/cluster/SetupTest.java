@@ -1,0 +1,38 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.FileSet;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class SetupTest {
+  private static Setup of(String path, List<String> reload, int keep) {
+    List<String> none = List.of();
+    return Setup.of(
+        new FileSet("web", Path.of(path), none, none, reload, true, none, Duration.ZERO, keep));
+  }
+
+  @Test
+  void theKeysThatDifferAreNamed() {
+    Setup own = of("/srv/web", List.of(), 10);
+    assertThat(own.differences(of("/srv/web", List.of(), 10))).isEmpty();
+    assertThat(own.differences(of("/srv/www", List.of("true"), 3)))
+        .containsExactly("path", "reload", "keep");
+  }
+
+  @Test
+  void oneDirectoryIsKnownByWhateverName(@TempDir Path dir) throws Exception {
+    Setup setup = of("/srv/web", List.of(), 10);
+    Path one = Files.createDirectory(dir.resolve("one"));
+    Path link = Files.createSymbolicLink(dir.resolve("link"), one);
+    Setup missing = setup.at(dir.resolve("missing"));
+    assertThat(setup.at(one).sharesDirectoryWith(setup.at(link))).isTrue();
+    assertThat(setup.at(one).sharesDirectoryWith(setup.at(dir))).isFalse();
+    assertThat(missing.sharesDirectoryWith(missing)).isFalse();
+  }
+}
