@@ -17,6 +17,12 @@ import org.jspecify.annotations.Nullable;
  * with the {@code epoch} that the call was given.
  */
 public interface DataDriver {
+  /**
+   * A turn or a request begins. Until the next, the driver may rely on what it has listed a moment
+   * ago, if it has changed nothing since; before the first, it looks each time.
+   */
+  default void beginStep() {}
+
   /** Fails, with the reason, if this host cannot keep the set. Only looks. */
   void check() throws IOException;
 

@@ -269,11 +269,13 @@ final class SetLoop {
     try {
       while (true) {
         if (due.getAndSet(false) || System.nanoTime() - nextNanos >= 0) {
+          local.disk.beginStep();
           Duration pause = ending ? IDLE : turn();
           nextNanos = System.nanoTime() + pause.toNanos();
         }
         FutureTask<?> task = waiting.poll(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         if (task != null) {
+          local.disk.beginStep();
           task.run();
         }
       }

@@ -41,6 +41,7 @@ class Program {
                       "has been modified|match incremental source|cannot find parent subvolume|find"
                           + " source subvol")));
 
+  final Listings listings = new Listings();
   private final List<String> command;
 
   /** Reads what a program writes, to the end. */
@@ -61,8 +62,20 @@ class Program {
     return run(List.of(arguments));
   }
 
-  /** The lines that it printed. ZFS lets go of a dataset a moment after an unmount or a stream. */
+  /** The lines that it printed. */
   List<String> run(List<String> arguments) throws IOException {
+    try {
+      return look(arguments);
+    } finally {
+      listings.forget();
+    }
+  }
+
+  /**
+   * The same, of a command that changes nothing. ZFS lets go of a dataset a moment after an unmount
+   * or a stream.
+   */
+  List<String> look(List<String> arguments) throws IOException {
     for (int tries = 1; ; tries++) {
       try {
         return runOnce(arguments);
@@ -128,6 +141,8 @@ class Program {
         throw e;
       }
       run.awaitSuccess();
+    } finally {
+      listings.forget();
     }
   }
 

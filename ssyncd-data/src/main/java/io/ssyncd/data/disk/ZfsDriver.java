@@ -42,6 +42,11 @@ final class ZfsDriver implements DataDriver {
   }
 
   @Override
+  public void beginStep() {
+    zfs.listings.beginStep();
+  }
+
+  @Override
   public void check() throws IOException {
     if (Mounts.areHidden()) {
       throw DataException.refused(
@@ -69,7 +74,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public void recover(long epoch) throws IOException {
-    if (!pool.exists(pool.copies)) {
+    if (pool.names().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
     layout.finish(epoch);
@@ -112,8 +117,8 @@ final class ZfsDriver implements DataDriver {
   public boolean mayHaveChanged(GenerationName since) throws IOException {
     // Plain "written" counts from the last snapshot of anybody.
     return !pool.isOpenZfs()
-        || !zfs
-            .run(
+        || !pool
+            .look(
                 "get",
                 "-Hpr",
                 "-t",
@@ -205,7 +210,11 @@ final class ZfsDriver implements DataDriver {
         zfs.run("rollback", "-r", part.at(newest));
       }
     }
-    return pool.get("guid", pool.copy);
+    String guid = pool.guid(pool.copy);
+    if (guid == null) {
+      throw new IOException(pool.copy + " is gone");
+    }
+    return guid;
   }
 
   @Override
@@ -252,7 +261,8 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public Facts facts() throws IOException {
-    long free = Long.parseLong(pool.get("available", pool.name()));
+    List<String> space = pool.look("get", "-Hp", "-o", "value", "available,used", pool.name());
+    long free = Long.parseLong(space.get(0));
     List<String> aside = new ArrayList<>();
     for (String name : pool.names()) {
       if (pool.aside.matches(name)
@@ -261,12 +271,7 @@ final class ZfsDriver implements DataDriver {
         aside.add(name);
       }
     }
-    return new Facts(
-        free,
-        free + Long.parseLong(pool.get("used", pool.name())),
-        aside,
-        List.of(),
-        pool.isOpenZfs());
+    return new Facts(free, free + Long.parseLong(space.get(1)), aside, List.of(), pool.isOpenZfs());
   }
 
   @Override

@@ -63,14 +63,19 @@ final class ZfsPool {
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
-      known = zfs.run("get", "-H", "-o", "property", "all", name()).contains("written");
+      known = look("get", "-H", "-o", "property", "all", name()).contains("written");
       openZfs = known;
     }
     return known;
   }
 
   String get(String property, String of) throws IOException {
-    return zfs.run("get", "-Hp", "-o", "value", property, of).get(0);
+    return look("get", "-Hp", "-o", "value", property, of).get(0);
+  }
+
+  /** What a command prints that changes nothing. */
+  List<String> look(String... command) throws IOException {
+    return zfs.listings.of(List.of(command), zfs::look);
   }
 
   /** Null if there is no such dataset. */
@@ -118,7 +123,7 @@ final class ZfsPool {
     List<String> describe = new ArrayList<>(List.of("get", "-Hp", String.join(",", wanted)));
     describe.addAll(datasets);
     List<ZfsPart> parts = new ArrayList<>();
-    properties(zfs.run(describe))
+    properties(zfs.listings.of(describe, zfs::look))
         .forEach(
             (name, its) ->
                 parts.add(
@@ -175,8 +180,12 @@ final class ZfsPool {
 
   /** Nothing, if the dataset that the command ends with is not there. */
   private List<String> listed(List<String> command) throws IOException {
+    return zfs.listings.of(command, this::lookIfThere);
+  }
+
+  private List<String> lookIfThere(List<String> command) throws IOException {
     try {
-      return zfs.run(command);
+      return zfs.look(command);
     } catch (DataException e) {
       if (!String.valueOf(e.getMessage())
           .contains("'" + command.get(command.size() - 1) + "': dataset does not exist")) {

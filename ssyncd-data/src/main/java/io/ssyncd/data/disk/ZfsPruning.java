@@ -27,7 +27,7 @@ final class ZfsPruning {
     this.pool = pool;
     this.tree = tree;
     this.origins =
-        new HashSet<>(pool.zfs.run("list", "-Hr", "-t", "filesystem", "-o", "origin", pool.name()));
+        new HashSet<>(pool.look("list", "-Hr", "-t", "filesystem", "-o", "origin", pool.name()));
   }
 
   /** See {@link io.ssyncd.data.DataDriver#prune}. */

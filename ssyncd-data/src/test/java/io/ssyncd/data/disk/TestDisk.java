@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -58,6 +59,9 @@ final class TestDisk {
     driver.recover(EPOCH);
   }
 
+  /** All that its drivers have run. */
+  final List<List<String>> commands = new CopyOnWriteArrayList<>();
+
   static GenerationName generation(int number) {
     return new GenerationName(EPOCH, number);
   }
@@ -75,6 +79,7 @@ final class TestDisk {
             if (dead) {
               throw new Killed();
             }
+            commands.add(arguments);
             dead =
                 mortal
                     && !LOOKING.matcher(String.join(" ", arguments)).matches()

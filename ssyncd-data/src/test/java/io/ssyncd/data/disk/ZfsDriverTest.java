@@ -37,6 +37,26 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
+  void aStepListsOnce_butAfterItsOwnChanges_andTheNextSeesThoseOfOthers() throws IOException {
+    a.write("text", "more");
+    Snapshot second = a.snapshot(2);
+    b.driver.beginStep();
+    assertThat(b.driver.snapshots()).containsExactly(first);
+    b.commands.clear();
+    for (int i = 0; i < 10; i++) {
+      assertThat(b.driver.snapshots()).containsExactly(first);
+    }
+    assertThat(b.commands).hasSizeLessThan(10);
+
+    b.pull(a, 2);
+    assertThat(b.driver.snapshots()).containsExactly(first, second);
+
+    b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshot());
+    b.driver.beginStep();
+    assertThat(b.driver.snapshots()).containsExactly(second);
+  }
+
+  @Test
   void childrenAreRenamedDeletedAndMadeAnewWhereverItIsKilled() throws IOException {
     Snapshot second = children("p", "p/deep one", "q");
     String live = a.set.live();
