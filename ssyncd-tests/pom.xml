@@ -72,4 +72,46 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>all-tests</id>
+      <activation>
+        <property>
+          <name>ssyncd.tests</name>
+          <value>all</value>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <configuration>
+                  <excludedGroups>soak,datasets</excludedGroups>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- btrfs beside ZFS, and nothing else: six daemons and three zfs-fuse keep two processors busy. -->
+                <id>datasets</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <groups>datasets</groups>
+                  <includes>**/data/Data*Test.java</includes>
+                  <forkCount>2</forkCount>
+                  <argLine>-Xmx${ssyncd.test.heap} ${ssyncd.test.jvm} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

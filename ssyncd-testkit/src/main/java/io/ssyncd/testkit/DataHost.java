@@ -22,11 +22,14 @@ public final class DataHost implements AutoCloseable {
   private static final long BYTES = 512L << 20;
   private static final String PATH = "/usr/sbin:/sbin:" + System.getenv("PATH");
 
-  /** The kernel frees a loop device of {@code -o loop} with its last mount. */
+  /**
+   * The kernel frees a loop device of {@code -o loop} with its last mount. With discards, a disk
+   * that was full would stay so for 10 s after it was emptied.
+   */
   private static final String BTRFS =
       """
       mkfs.btrfs -q -m single "$disk" >&2
-      mount -o loop "$disk" "$mount"
+      mount -o loop,nodiscard "$disk" "$mount"
       trap 'umount -l "$mount"; rm -f "$disk"' EXIT
       """;
 

@@ -296,7 +296,7 @@ final class DataCluster implements AutoCloseable {
         .filter(files -> Files.exists(flag(live, "runs")))
         .filter(
             files ->
-                others.stream()
+                others.parallelStream()
                     .map(this::disk)
                     .allMatch(disk -> disk.live().isEmpty() && disk.copy(newest).equals(files)));
   }

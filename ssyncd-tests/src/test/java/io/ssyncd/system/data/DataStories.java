@@ -6,7 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.Member;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Future;
@@ -15,7 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Copies follow, whatever dies or is full. */
+/** Copies follow, whatever dies or is full. They run apart from other tests: see pom.xml. */
+@Tag("datasets")
 abstract class DataStories extends Stories {
   @Test
   void changesTravelUnaskedAndAsDifferences() throws IOException {
@@ -41,6 +44,7 @@ abstract class DataStories extends Stories {
     data.awaitNothingLost();
     data.write(newFile(), LARGE);
     data.awaitNothingLost();
+    Map<Member, Long> ages = new HashMap<>();
     for (Member member : cluster.running()) {
       JsonNode away =
           cluster.await(
@@ -50,12 +54,15 @@ abstract class DataStories extends Stories {
                       .filter(copy -> !copy.path("reachable").asBoolean())
                       .filter(copy -> copy.path("state").asText().equals("behind")));
       assertThat(away.path("bytesBehind").asLong()).isPositive();
-      cluster.awaitThat(
-          "its copy grows older",
-          () ->
-              DataCluster.copy(DataCluster.status(member), old).path("ageSeconds").asLong()
-                  > away.path("ageSeconds").asLong());
+      ages.put(member, away.path("ageSeconds").asLong());
     }
+    ages.forEach(
+        (member, age) ->
+            cluster.awaitThat(
+                "its copy grows older",
+                () ->
+                    DataCluster.copy(DataCluster.status(member), old).path("ageSeconds").asLong()
+                        > age));
 
     old.start();
     data.awaitNothingLost();
