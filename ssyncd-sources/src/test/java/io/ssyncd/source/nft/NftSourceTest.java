@@ -175,8 +175,8 @@ class NftSourceTest {
   @Test
   void aMapThatIsGoneIsAWarningUntilItComesBack() {
     startWith(3);
-    kernel.drop(MAP);
     source.stop();
+    kernel.drop(MAP);
     source.start(intake);
     await().until(() -> warnings().anyMatch("nft-map-missing"::equals));
     assertThat(held()).isEqualTo(3);
