@@ -24,7 +24,7 @@ public final class DataHost implements AutoCloseable {
 
   /**
    * The kernel frees a loop device of {@code -o loop} with its last mount. With discards, a disk
-   * that was full would stay so for 10 s after it was emptied.
+   * that was full would stay so for half a minute after it was emptied.
    */
   private static final String BTRFS =
       """

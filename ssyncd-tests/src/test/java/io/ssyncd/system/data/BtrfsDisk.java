@@ -25,6 +25,11 @@ final class BtrfsDisk extends Disk {
   }
 
   @Override
+  void reclaim() {
+    sh("btrfs filesystem sync .").ok();
+  }
+
+  @Override
   void wipe() {
     sh("find copies -inum 256 -prune -exec btrfs subvolume delete {} +; rm -r copies").ok();
   }

@@ -121,6 +121,7 @@ abstract class DataStories extends Stories {
     // ZFS needs room for a look at the copy, and the daemon is not to use that yet.
     full.suspend();
     disk.sh(": >ballast; sync ballast; rm ballast").ok();
+    disk.reclaim();
     cluster.awaitThat(
         "its copy is whole", () -> disk.copy(copy.path("holds").asText()).equals(before));
     full.resume();

@@ -51,6 +51,9 @@ abstract class Disk {
   /** A shell's pattern for the arguments of that command. */
   abstract String pattern(Step step);
 
+  /** Has the room of deleted files free now. */
+  void reclaim() {}
+
   final Path place() {
     return host.mount().resolve(SET);
   }
