@@ -118,7 +118,7 @@ final class ZfsDriver implements DataDriver {
     // Plain "written" counts from the last snapshot of anybody.
     return !pool.isOpenZfs()
         || !pool
-            .look(
+            .listing(
                 "get",
                 "-Hpr",
                 "-t",
@@ -198,6 +198,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public String prepare(GenerationName newest, long epoch) throws IOException {
+    pool.listAnew();
     ZfsPull.dropPartial(pool);
     for (ZfsPart part : pool.tree(pool.copy)) {
       List<Mark> ahead = part.snapshot(newest).map(part::after).orElse(List.of());
@@ -261,7 +262,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public Facts facts() throws IOException {
-    List<String> space = pool.look("get", "-Hp", "-o", "value", "available,used", pool.name());
+    List<String> space = pool.listing("get", "-Hp", "-o", "value", "available,used", pool.name());
     long free = Long.parseLong(space.get(0));
     List<String> aside = new ArrayList<>();
     for (String name : pool.names()) {

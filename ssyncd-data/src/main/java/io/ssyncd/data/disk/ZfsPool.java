@@ -63,19 +63,24 @@ final class ZfsPool {
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
-      known = look("get", "-H", "-o", "property", "all", name()).contains("written");
+      known = listing("get", "-H", "-o", "property", "all", name()).contains("written");
       openZfs = known;
     }
     return known;
   }
 
   String get(String property, String of) throws IOException {
-    return look("get", "-Hp", "-o", "value", property, of).get(0);
+    return listing("get", "-Hp", "-o", "value", property, of).get(0);
   }
 
-  /** What a command prints that changes nothing. */
-  List<String> look(String... command) throws IOException {
+  /** What a command prints that changes nothing, or has printed in this step. */
+  List<String> listing(String... command) throws IOException {
     return zfs.listings.of(List.of(command), zfs::look);
+  }
+
+  /** Before what would destroy the snapshots of others, had they come since the last listing. */
+  void listAnew() {
+    zfs.listings.forget();
   }
 
   /** Null if there is no such dataset. */

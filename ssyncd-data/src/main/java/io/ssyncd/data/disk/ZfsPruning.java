@@ -27,7 +27,7 @@ final class ZfsPruning {
     this.pool = pool;
     this.tree = tree;
     this.origins =
-        new HashSet<>(pool.look("list", "-Hr", "-t", "filesystem", "-o", "origin", pool.name()));
+        new HashSet<>(pool.listing("list", "-Hr", "-t", "filesystem", "-o", "origin", pool.name()));
   }
 
   /** See {@link io.ssyncd.data.DataDriver#prune}. */
@@ -50,6 +50,7 @@ final class ZfsPruning {
       }
     }
     for (String name : pool.names().stream().filter(pool.aside::isGone).toList()) {
+      pool.listAnew();
       List<ZfsPart> deleted = pool.tree(pool.copies + "/" + name);
       if (isAllOurs(deleted)
           && Collections.disjoint(generations(deleted), kept)

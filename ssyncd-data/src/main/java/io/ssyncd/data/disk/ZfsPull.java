@@ -62,6 +62,7 @@ final class ZfsPull {
   }
 
   void run() throws IOException {
+    pool.listAnew();
     checkOffer();
     try {
       resume();

@@ -97,8 +97,10 @@ final class TestDisk {
       dead = false;
       driver = open();
       try {
+        driver.beginStep();
         driver.recover(EPOCH);
         step.run();
+        driver = open(); // tests go on to change the disk behind its back
         mortal = false;
         dead = false;
         return kills;
