@@ -76,6 +76,11 @@ final class Contents {
     return remember(manifest, read);
   }
 
+  /** Whether a manifest is here, with all that it names. */
+  boolean isWhole(Hash manifest) throws IOException {
+    return blobs.has(manifest) && blobs.missing(load(manifest).contents()).isEmpty();
+  }
+
   private Named remember(Hash manifest, Manifest read) {
     Named named = new Named(read, ManifestCodec.digest(read), read.contents());
     synchronized (loaded) {

@@ -35,6 +35,7 @@ final class MemberSteps {
   private final Shared shared;
   private final Contents contents;
   private final Proposals proposals;
+  private final WayBack wayBack;
   private final Runnable tell;
 
   private final Lock switching = new ReentrantLock();
@@ -63,6 +64,7 @@ final class MemberSteps {
     this.shared = shared;
     this.contents = shared.contents();
     this.proposals = proposals;
+    this.wayBack = new WayBack(tree, contents, shared.tuning().retryRefused());
     this.tell = tell;
     this.reloaded = Progress.ready(memory.reloaded());
   }
@@ -102,13 +104,13 @@ final class MemberSteps {
 
   /** One step further, if there is one to make. */
   void follow() {
+    wayBack.keepManifest(held());
     SetVersion wanted = wanted();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && stuck == number && System.nanoTime() - againNanos < 0) {
       return;
     }
     try {
-      keepLive();
       if (wanted != null && isToDo(wanted)) {
         shared.catchUp();
         if (!wanted.equals(wanted())) {
@@ -130,14 +132,10 @@ final class MemberSteps {
     }
   }
 
-  /** Somebody may have deleted the contents on all members: the next version needs a way back. */
-  private void keepLive() throws IOException, RefusedException {
+  /** The manifest of the version that is live here. */
+  private @Nullable Hash held() {
     long live = tree.live();
-    Hash held = live == 0 ? null : manifestOf(live);
-    if (held != null && !contents.blobs().has(held)) {
-      log.warn("{}: version {} was not kept any more, and is kept anew", name, live);
-      Hash unused = contents.keep(name, "held", tree::keepLive);
-    }
+    return live == 0 ? null : manifestOf(live);
   }
 
   /** A first version that was taken back: nobody has another one to go to. */
@@ -194,6 +192,7 @@ final class MemberSteps {
     }
     forget(number);
     working(number, 0);
+    wayBack.keepAll(held());
     try {
       if (version.state() == State.STAGED
           && proposals.isWithdrawn(shared.table().of(name), version)) {
@@ -393,7 +392,7 @@ final class MemberSteps {
     List<SetVersion> all = new ArrayList<>(shared.table().of(name).all());
     Collections.reverse(all);
     for (SetVersion each : all) {
-      if (each.state() == State.PROVEN && isHere(each)) {
+      if (each.state() == State.PROVEN && contents.isWhole(each.manifest())) {
         forget(0);
         prepare(each);
         proposals.withdraw();
@@ -403,10 +402,5 @@ final class MemberSteps {
       }
     }
     throw new IOException("this host has no version of " + name + " whole");
-  }
-
-  private boolean isHere(SetVersion version) throws IOException {
-    return contents.blobs().has(version.manifest())
-        && contents.blobs().missing(contents.load(version.manifest()).contents()).isEmpty();
   }
 }

@@ -40,9 +40,11 @@ final class Proposals {
     withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
   }
 
-  /** What was proposed so far is not wanted any more. */
+  /** What was proposed of the live tree so far is not wanted any more. */
   void withdraw() {
-    withdrawn.addAll(all.keySet());
+    all.entrySet().stream()
+        .filter(Map.Entry::getValue)
+        .forEach(each -> withdrawn.add(each.getKey()));
   }
 
   /** Whether a version came of such a one. */

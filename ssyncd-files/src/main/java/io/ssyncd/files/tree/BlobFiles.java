@@ -40,6 +40,7 @@ final class BlobFiles {
   private final Path directory;
   private final Map<Hash, Place> places = new HashMap<>();
   private final Set<Hash> unread = new HashSet<>();
+  private final Set<Path> known = new HashSet<>();
   private boolean listed;
   private long begun;
 
@@ -81,19 +82,26 @@ final class BlobFiles {
   }
 
   private void list() throws IOException {
-    if (listed) {
-      return;
+    if (!listed) {
+      files().forEach(this::learn);
+      listed = true;
     }
-    for (Path file : files()) {
+  }
+
+  /** A file that cannot be read costs its own contents, and no others. */
+  private void learn(Path file) {
+    try {
       for (Map.Entry<Hash, Place> each : read(file).entrySet()) {
         Place other = places.get(each.getKey()); // which may have been replaced for its damage
         if (other == null || !other.holds(each.getKey())) {
           places.put(each.getKey(), each.getValue());
+          unread.add(each.getKey());
         }
       }
+      known.add(file);
+    } catch (IOException e) {
+      log.warn("{} cannot be read: {}", file, e.toString());
     }
-    unread.addAll(places.keySet());
-    listed = true;
   }
 
   private List<Path> files() throws IOException {
@@ -130,37 +138,49 @@ final class BlobFiles {
     }
   }
 
-  /**
-   * What another process had begun is deleted when this one first writes: before, the directory may
-   * be that of another daemon.
-   */
   private synchronized Path begin() throws IOException {
     OwnFiles.makeDirectory(directory);
-    if (begun == 0) {
+    dropUnfinished();
+    return directory.resolve(++begun + UNFINISHED);
+  }
+
+  /**
+   * What another process had begun, once this one changes something: before, the directory may be
+   * that of another daemon.
+   */
+  private void dropUnfinished() throws IOException {
+    if (begun == 0 && Files.isDirectory(directory)) {
       try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + UNFINISHED)) {
         for (Path each : left) {
           Files.delete(each);
         }
       }
     }
-    return directory.resolve(++begun + UNFINISHED);
   }
 
   private synchronized void end(Path written, Path file) throws IOException {
     list();
     Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
     Map<Hash, Place> its = read(file);
+    known.add(file);
     places.putAll(its);
     unread.removeAll(its.keySet());
   }
 
-  /** Forgets all but these; says which files there are, for {@link #sweep}. */
+  /**
+   * Forgets all but these; says which files to {@link #sweep}. Files that somebody has brought
+   * since are learnt, and wait for the next time: who named these could not know their manifests.
+   */
   synchronized List<Path> retain(Collection<Hash> named) throws IOException {
-    Path unused = begin();
+    dropUnfinished();
     list();
     places.keySet().retainAll(new HashSet<>(named));
     unread.retainAll(places.keySet());
-    return files();
+    List<Path> there = files();
+    known.retainAll(new HashSet<>(there));
+    List<Path> toSweep = List.copyOf(known);
+    there.stream().filter(file -> !known.contains(file)).forEach(this::learn);
+    return toSweep;
   }
 
   /** Leaves nothing of a file on the disk that is forgotten: it may be a private key. */
@@ -185,6 +205,7 @@ final class BlobFiles {
       addForGood(rest);
     }
     Files.deleteIfExists(file);
+    known.remove(file);
   }
 
   private void addForGood(Pack pack) throws IOException {

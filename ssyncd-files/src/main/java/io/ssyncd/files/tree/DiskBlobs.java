@@ -120,7 +120,7 @@ public final class DiskBlobs implements Blobs {
         throw new OtherContentsException(promised);
       }
       if (pack.isFull()) {
-        close();
+        flush();
       }
       pack.add(promised, first);
       pace.giveWay();
@@ -129,11 +129,15 @@ public final class DiskBlobs implements Blobs {
     @Override
     public void close() throws IOException {
       if (!pack.isEmpty()) {
-        requireRoom(pack.bytes());
-        files.add(pack.name(), pack::write);
-        pace.wrote(directory, pack.bytes());
-        pack = new Pack();
+        flush();
       }
+    }
+
+    private void flush() throws IOException {
+      requireRoom(pack.bytes());
+      files.add(pack.name(), pack::write);
+      pace.wrote(directory, pack.bytes());
+      pack = new Pack();
     }
   }
 
@@ -202,9 +206,17 @@ public final class DiskBlobs implements Blobs {
 
   @Override
   public void keep(Collection<Hash> named) throws IOException {
+    IOException failure = null;
     for (Path each : files.retain(named)) {
-      files.sweep(each);
+      try {
+        files.sweep(each);
+      } catch (IOException e) {
+        failure = e; // on a full disk the others make the room that this one needs
+      }
       pace.giveWay();
+    }
+    if (failure != null) {
+      throw failure;
     }
   }
 

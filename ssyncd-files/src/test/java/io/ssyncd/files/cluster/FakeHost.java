@@ -139,6 +139,11 @@ final class FakeHost {
     blobs.clear();
   }
 
+  /** Somebody deletes what it keeps of a text. */
+  synchronized void forget(String text) {
+    blobs.remove(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
+  }
+
   /** Its contents rot, but for the live tree. */
   synchronized void damage() {
     blobs.replaceAll((hash, bytes) -> new byte[] {1});
@@ -423,27 +428,25 @@ final class FakeHost {
 
     @Override
     public Batch batch() {
+      List<byte[]> came = new ArrayList<>();
       return new Batch() {
         @Override
         public void put(Hash promised, InputStream from) throws IOException {
-          Process.this.put(promised, from);
+          byte[] bytes = from.readAllBytes();
+          if (!Hash.of(bytes).equals(promised)) {
+            throw new IOException("not what was promised");
+          }
+          came.add(bytes);
         }
 
         @Override
-        public void close() {}
+        public void close() {
+          synchronized (FakeHost.this) {
+            alive();
+            came.forEach(Process.this::add);
+          }
+        }
       };
-    }
-
-    @Override
-    public void put(Hash promised, InputStream from) throws IOException {
-      byte[] bytes = from.readAllBytes();
-      if (!Hash.of(bytes).equals(promised)) {
-        throw new IOException("not what was promised");
-      }
-      synchronized (FakeHost.this) {
-        alive();
-        add(bytes);
-      }
     }
 
     @Override

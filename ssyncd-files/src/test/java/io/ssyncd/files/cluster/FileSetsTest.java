@@ -277,6 +277,20 @@ class FileSetsTest {
   }
 
   @Test
+  void thereIsAWayBackThoughContentsWereDeletedOnAllMembers() throws Exception {
+    begin(false, "a", "b");
+    cluster.publish("a", "index", "good");
+    cluster.awaitEqual(List.of("a", "b"));
+    cluster.host("a").forget("good");
+    cluster.host("b").forget("good");
+
+    assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+
+    cluster.awaitEqual(List.of("a", "b"));
+    assertThat(cluster.host("a").live()).containsEntry("index", "good");
+  }
+
+  @Test
   void aFirstVersionThatIsTakenBackStaysAndIsNamed() throws Exception {
     begin(false, "a", "b");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);

@@ -23,5 +23,9 @@ class ProposalsTest {
 
     proposals.add(0, manifest, true);
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
+
+    proposals.add(0, manifest, false); // of another directory, which nobody has undone
+    proposals.withdraw();
+    assertThat(proposals.isWithdrawn(now, late)).isFalse();
   }
 }

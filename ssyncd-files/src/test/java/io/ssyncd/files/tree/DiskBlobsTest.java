@@ -142,6 +142,26 @@ class DiskBlobsTest {
   }
 
   @Test
+  void aFileThatCannotBeReadCostsNoOthers() throws Exception {
+    put();
+    Files.createDirectory(dir.resolve("blobs/unreadable.pack"));
+    restart();
+    assertThat(blobs.read(HASH, 0, 100)).isEqualTo(KEY);
+    blobs.keep(List.of());
+    assertThat(file()).hasFileName("unreadable.pack");
+  }
+
+  @Test
+  void whatIsRestoredFromABackupIsNotSweptBeforeItIsKnown() throws Exception {
+    assertThat(blobs.has(HASH)).isFalse();
+    new DiskBlobs(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
+    blobs.keep(List.of());
+    assertThat(blobs.read(HASH, 0, 100)).isEqualTo(KEY);
+    blobs.keep(List.of());
+    assertThat(files()).isEmpty();
+  }
+
+  @Test
   void theLogsDiskIsNotFilled() throws Exception {
     blobs = new DiskBlobs(dir.resolve("blobs"), Long.MAX_VALUE);
     assertThatThrownBy(this::put).hasMessageContaining("left");

@@ -122,14 +122,15 @@ class FilesFaultTest {
     Path blobs = (victim == author ? member("other") : victim).data().resolve("files/blobs");
     Path many = Files.createDirectory(dir.resolve("many-of-" + who));
     for (int i = 0; i < MANY; i++) {
-      Files.writeString(many.resolve("f" + i), first + i + " ".repeat(70_000));
+      int bytes = i % 2 == 0 ? 40_000 : 70_000; // into a pack, and into a file of its own
+      Files.writeString(many.resolve("f" + i), first + i + " ".repeat(bytes));
     }
     Set<String> before = names(blobs);
     Files.move(many, sets.files(author).resolve("many"));
     sets.edit(author, "main", second);
     sets.cluster.awaitThat("contents come", () -> added(blobs, before) > 3);
     victim.kill();
-    assertThat(added(blobs, before)).as("not all of them").isLessThan(MANY);
+    assertThat(added(blobs, before)).as("not all of them").isLessThan(MANY / 2);
     victim.start();
 
     assertThat(sets.awaitEverywhere("main", second)).hasSize(MANY + 3);

@@ -1,0 +1,52 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the version that is live here anew, from the live tree, if somebody has deleted its
+ * contents: were they gone on all members, the next version could not be taken back. A failure
+ * holds nothing else up. On the set's thread.
+ */
+final class WayBack {
+  private static final Logger log = LoggerFactory.getLogger(WayBack.class);
+
+  private final LocalTree tree;
+  private final Contents contents;
+  private final Duration pause;
+  private long againNanos = System.nanoTime();
+
+  /** After a failure it waits for so long. */
+  WayBack(LocalTree tree, Contents contents, Duration pause) {
+    this.tree = tree;
+    this.contents = contents;
+    this.pause = pause;
+  }
+
+  /** Looks for the manifest alone, without which nothing is published; cheap. */
+  void keepManifest(@Nullable Hash live) {
+    if (live != null && System.nanoTime() - againNanos >= 0 && !contents.blobs().has(live)) {
+      keepAll(live);
+    }
+  }
+
+  /** Looks for all of it: before the live tree changes. */
+  void keepAll(@Nullable Hash live) {
+    String name = tree.set().name();
+    try {
+      if (live != null && !contents.isWhole(live)) {
+        log.debug("{}: the live version is kept anew", name);
+        Hash unused = contents.keep(name, "held", tree::keepLive);
+      }
+    } catch (IOException | RefusedException e) {
+      againNanos = System.nanoTime() + pause.toNanos();
+      log.warn("{}: the live version is not kept, for a way back: {}", name, Shared.reason(e));
+    }
+  }
+}
