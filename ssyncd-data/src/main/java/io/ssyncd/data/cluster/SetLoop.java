@@ -168,7 +168,12 @@ final class SetLoop {
   }
 
   Future<Generation> snapshot() {
-    return submit(() -> lead(requireLead(), true));
+    return submit(
+        () -> {
+          Generation taken = lead(requireLead(), true);
+          facts = local.disk.facts(); // what it leaves out is warned of at once
+          return taken;
+        });
   }
 
   Future<Generation> pull() {

@@ -15,6 +15,16 @@ class DataBtrfsTest extends DataStories {
     return new BtrfsDisk(dir);
   }
 
+  @Test
+  void aSnapshotWarnsOfWhatItLeavesOut() {
+    Member live = data.awaitServing();
+    data.disk(live).sh("btrfs subvolume create www/nested").ok();
+    data.insist(live, DataCluster.ofTheSet("data-snapshot"));
+    assertThat(live.warns("data-nested")).isTrue();
+    data.disk(live).sh("btrfs subvolume delete www/nested").ok();
+    data.awaitNothingLost();
+  }
+
   /** The log has it as current, and the set does not change. */
   @Test
   void aCopyWhoseDiskIsGoneHasNoAge() {
