@@ -45,6 +45,9 @@ public interface Blobs {
    */
   byte[] read(Hash hash, long offset, int most) throws IOException;
 
+  /** Has these read again before they are next relied on: one that is damaged is not there. */
+  void doubt(Collection<Hash> some);
+
   /** Its length; -1 if it is not there. */
   long size(Hash hash);
 

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 
 /** Answers what other members ask of the sets of this host. Never blocks: files have a thread. */
@@ -45,8 +44,11 @@ final class Answers {
         throw new IOException("there is no set " + question.set() + " here");
       }
       return switch (question.kind()) {
-        case CHUNK, WHOLE ->
-            CompletableFuture.supplyAsync(() -> contents(from, set.tree().set(), question), disk);
+        case CHUNK, WHOLE -> {
+          CompletableFuture<byte[]> answer = new CompletableFuture<>();
+          disk.execute(() -> read(from, set.tree().set(), question, answer));
+          yield answer;
+        }
         case RELOAD -> {
           set.reload(question.number());
           yield CompletableFuture.completedFuture(new byte[0]);
@@ -64,24 +66,29 @@ final class Answers {
     }
   }
 
-  /** Contents are told to those alone that hold them by the set's configuration. */
-  private byte[] contents(String from, FileSet set, Question question) {
+  /** Its failure is not wrapped: operators of the other member read it. */
+  private void read(String from, FileSet set, Question question, CompletableFuture<byte[]> answer) {
     try {
-      if (Peers.members(shared.link(), set).stream().noneMatch(to -> to.name().equals(from))) {
-        throw new IOException(from + " does not hold the set " + set.name());
-      }
-      if (!shared.contents().names(set.name(), question.manifest(), question.hashes())) {
-        throw new IOException("no version of " + set.name() + " names " + question.hashes());
-      }
-      return question.kind() == Question.Kind.WHOLE
-          ? whole(question.hashes())
-          : shared
-              .contents()
-              .blobs()
-              .read(question.hashes().get(0), question.number(), Question.CHUNK_BYTES);
-    } catch (IOException e) {
-      throw new CompletionException(e);
+      answer.complete(contents(from, set, question));
+    } catch (IOException | RuntimeException e) {
+      answer.completeExceptionally(e);
     }
+  }
+
+  /** Contents are told to those alone that hold them by the set's configuration. */
+  private byte[] contents(String from, FileSet set, Question question) throws IOException {
+    if (Peers.members(shared.link(), set).stream().noneMatch(to -> to.name().equals(from))) {
+      throw new IOException(from + " does not hold the set " + set.name());
+    }
+    if (!shared.contents().names(set.name(), question.manifest(), question.hashes())) {
+      throw new IOException("no version of " + set.name() + " names " + question.hashes());
+    }
+    return question.kind() == Question.Kind.WHOLE
+        ? whole(question.hashes())
+        : shared
+            .contents()
+            .blobs()
+            .read(question.hashes().get(0), question.number(), Question.CHUNK_BYTES);
   }
 
   private byte[] whole(List<Hash> wanted) throws IOException {

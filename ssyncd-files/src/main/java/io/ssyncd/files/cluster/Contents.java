@@ -5,6 +5,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.SetVersion.State;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.util.HashSet;
@@ -15,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Predicate;
 
 /**
  * What is on this host's disk, by the manifests that name it: those of the versions that are kept,
@@ -117,6 +119,11 @@ final class Contents {
     pins.put(set + '/' + use, manifest);
   }
 
+  /** That use has ended. */
+  void unpin(String set, String use) {
+    pins.remove(set + '/' + use);
+  }
+
   /** Has nothing dropped meanwhile. */
   <T, E extends Exception> T adding(Adding<T, E> what) throws IOException, E {
     adding.readLock().lock();
@@ -137,13 +144,18 @@ final class Contents {
     return its && (some.equals(List.of(manifest)) || load(manifest).contents.containsAll(some));
   }
 
-  /** The manifests of all versions that are kept. */
-  Set<Hash> versions() {
+  /**
+   * The manifests of the versions whose contents a member keeps. Those of a refused one its author
+   * alone does: they may be what has filled another's disk.
+   */
+  Set<Hash> keptBy(String member) {
+    return manifests(each -> each.state() != State.DROPPED || each.author().equals(member));
+  }
+
+  private Set<Hash> manifests(Predicate<SetVersion> which) {
     Set<Hash> manifests = new HashSet<>();
     for (Versions versions : table.all().values()) {
-      for (SetVersion version : versions.all()) {
-        manifests.add(version.manifest());
-      }
+      versions.all().stream().filter(which).map(SetVersion::manifest).forEach(manifests::add);
     }
     return manifests;
   }
@@ -154,18 +166,19 @@ final class Contents {
    *
    * @return whether it was done
    */
-  boolean tidy() throws IOException {
+  boolean tidy(String self) throws IOException {
     if (!adding.writeLock().tryLock()) {
       return false;
     }
     try {
-      Set<Hash> named = versions();
+      Set<Hash> named = keptBy(self);
       named.addAll(pins.values());
       for (Hash manifest : Set.copyOf(named)) {
         if (blobs.has(manifest)) {
           named.addAll(load(manifest).contents);
         }
       }
+      named.addAll(manifests(each -> true));
       blobs.keep(named);
       return true;
     } finally {

@@ -184,7 +184,7 @@ final class LeaderLoop {
 
   /** Once a version is forgotten, and each hour; if the table is known to be up to date. */
   private void tidy() {
-    Set<Hash> now = shared.contents().versions();
+    Set<Hash> now = shared.contents().keptBy(shared.self());
     boolean sweeps = System.nanoTime() - sweptNanos >= SWEEP_PAUSE.toNanos();
     if (now.containsAll(known) && !sweeps) {
       known = now;
@@ -209,7 +209,7 @@ final class LeaderLoop {
 
   private void tidied(Set<Hash> now) {
     try {
-      if (shared.contents().tidy()) {
+      if (shared.contents().tidy(shared.self())) {
         run(() -> tidy(now));
       }
     } catch (IOException e) {

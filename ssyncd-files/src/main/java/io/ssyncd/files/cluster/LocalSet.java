@@ -5,6 +5,7 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.SetVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -85,9 +86,16 @@ final class LocalSet implements AutoCloseable {
     return tree;
   }
 
-  /** For the set's thread alone. */
-  MemberSteps steps() {
-    return steps;
+  /** See {@link MemberSteps#lastKnown}; who asks next is told the result. On the set's thread. */
+  SetVersion lastKnown() throws IOException, RefusedException {
+    SetVersion written = steps.lastKnown();
+    look(false);
+    compare();
+    if (whole && digest != null) {
+      edits.look(true, digest);
+    }
+    tell();
+    return written;
   }
 
   /** For the set's thread alone. */
@@ -222,6 +230,7 @@ final class LocalSet implements AutoCloseable {
       shared.counters().add("scans", 1);
       shared.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
       if (all) {
+        steps.verify();
         read = shared.contents().keep(name, "read", () -> seen);
         readMs = now;
       }

@@ -132,6 +132,11 @@ final class MemberSteps {
     }
   }
 
+  /** Reads what is kept of the live version, and keeps anew what is damaged. */
+  void verify() {
+    wayBack.keepAll(held(), hash -> true);
+  }
+
   /** The manifest of the version that is live here. */
   private @Nullable Hash held() {
     long live = tree.live();
@@ -192,7 +197,6 @@ final class MemberSteps {
     }
     forget(number);
     working(number, 0);
-    wayBack.keepAll(held());
     try {
       if (version.state() == State.STAGED
           && proposals.isWithdrawn(shared.table().of(name), version)) {
@@ -204,16 +208,14 @@ final class MemberSteps {
       Manifest next =
           contents.adding(
               () -> {
-                Manifest manifest = shared.fetch().manifest(name, its, author).manifest();
+                Contents.Named named = shared.fetch().manifest(name, its, author);
+                wayBack.keepAll(held(), hash -> !named.contents().contains(hash));
+                Manifest manifest = named.manifest();
                 int all = manifest.entries().size() + 1;
                 shared
                     .fetch()
                     .bring(
-                        name,
-                        its,
-                        manifest.contents(),
-                        author,
-                        left -> working(number, all - left));
+                        name, its, named.contents(), author, left -> working(number, all - left));
                 return manifest;
               });
       stage(number, next);
@@ -230,7 +232,8 @@ final class MemberSteps {
   }
 
   private void working(long version, int done) {
-    prepared = Progress.working(version, done, "");
+    // What held the last try up is the reason, if this one comes too late.
+    prepared = Progress.working(version, done, prepared.version() == version ? prepared.why() : "");
     // Telling looks at the disk, and the leader asks no more often.
     if (done == 0 || System.nanoTime() - toldNanos > shared.tuning().tick().toNanos()) {
       toldNanos = System.nanoTime();
@@ -333,6 +336,7 @@ final class MemberSteps {
     prepared = Progress.NONE;
     reloaded = Progress.ready(memory.reloaded());
     contents.pin(name, "held", next.manifest());
+    contents.unpin(name, "read");
     log.info("{}: version {} of {} is live", name, next.number(), next.author());
     if (aside) {
       log.warn("{}: what was edited here is put aside for version {}", name, next.number());
@@ -389,6 +393,7 @@ final class MemberSteps {
    * @throws IOException also if there is none
    */
   SetVersion lastKnown() throws IOException, RefusedException {
+    verify();
     List<SetVersion> all = new ArrayList<>(shared.table().of(name).all());
     Collections.reverse(all);
     for (SetVersion each : all) {

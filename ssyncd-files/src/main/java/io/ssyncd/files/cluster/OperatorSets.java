@@ -78,7 +78,9 @@ abstract class OperatorSets implements FileSets {
       text =
           holds
               ? "has not reloaded yet"
-              : its.live() == current && current != 0 ? "was edited" : "is not there yet";
+              : its.live() == current && current != 0
+                  ? "was edited"
+                  : current == 0 ? "has no version yet" : "does not hold the live version yet";
     }
     return new SetStatus.MemberTree(
         member.name(), member.reachable(), its.live(), its.digest(), equal, its.readMs(), text);
@@ -107,7 +109,8 @@ abstract class OperatorSets implements FileSets {
           "a note of " + note.length() + " characters; the most are " + Step.MAX_TEXT);
     }
     LocalSet local = find(set);
-    return byHand(local, done -> local.publishing().publish(from, note, dryRun, force, done));
+    String why = dryRun ? Step.cut(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
+    return byHand(local, done -> local.publishing().publish(from, why, dryRun, force, done));
   }
 
   @Override
@@ -119,7 +122,7 @@ abstract class OperatorSets implements FileSets {
   @Override
   public CompletableFuture<SetVersion> restoreLastKnown(String set) {
     LocalSet local = find(set);
-    return on(local, () -> local.steps().lastKnown());
+    return on(local, local::lastKnown);
   }
 
   private CompletableFuture<SetVersion> byHand(

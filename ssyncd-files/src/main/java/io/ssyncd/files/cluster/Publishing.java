@@ -275,6 +275,9 @@ final class Publishing {
       waiting.clear();
       ready.forEach(next -> begin(next, now.of(next.after())));
     }
+    if (isIdle()) {
+      shared.contents().unpin(name, "published"); // a version names it, or none will
+    }
   }
 
   /** If the version before was taken back, so were the edits that came after it on this host. */

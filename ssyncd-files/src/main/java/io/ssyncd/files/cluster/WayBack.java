@@ -5,13 +5,15 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.RefusedException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the version that is live here anew, from the live tree, if somebody has deleted its
- * contents: were they gone on all members, the next version could not be taken back. A failure
+ * Keeps the version that is live here anew, from the live tree, if somebody has deleted or damaged
+ * its contents: were they gone on all members, the next version could not be taken back. A failure
  * holds nothing else up. On the set's thread.
  */
 final class WayBack {
@@ -32,15 +34,26 @@ final class WayBack {
   /** Looks for the manifest alone, without which nothing is published; cheap. */
   void keepManifest(@Nullable Hash live) {
     if (live != null && System.nanoTime() - againNanos >= 0 && !contents.blobs().has(live)) {
-      keepAll(live);
+      keepAll(live, hash -> false);
     }
   }
 
-  /** Looks for all of it: before the live tree changes. */
-  void keepAll(@Nullable Hash live) {
+  /**
+   * Looks for all of it.
+   *
+   * @param doubted which contents are read again too, such as those that leave the live tree
+   */
+  void keepAll(@Nullable Hash live, Predicate<Hash> doubted) {
+    if (live == null) {
+      return;
+    }
     String name = tree.set().name();
     try {
-      if (live != null && !contents.isWhole(live)) {
+      contents.blobs().doubt(List.of(live));
+      if (contents.blobs().has(live)) {
+        contents.blobs().doubt(contents.load(live).contents().stream().filter(doubted).toList());
+      }
+      if (!contents.isWhole(live)) {
         log.debug("{}: the live version is kept anew", name);
         Hash unused = contents.keep(name, "held", tree::keepLive);
       }

@@ -77,8 +77,12 @@ final class BlobFiles {
   }
 
   /** Has contents read again before they are next relied on. */
-  synchronized void doubt(Hash hash) {
-    unread.add(hash);
+  synchronized void doubt(Collection<Hash> some) {
+    some.stream().filter(places::containsKey).forEach(unread::add);
+  }
+
+  synchronized void doubtAll() {
+    unread.addAll(places.keySet());
   }
 
   private void list() throws IOException {

@@ -93,9 +93,14 @@ public final class DiskBlobs implements Blobs {
     }
   }
 
-  /** Has one read again before it is next relied on. */
-  void doubt(Hash hash) {
-    files.doubt(hash);
+  @Override
+  public void doubt(Collection<Hash> some) {
+    files.doubt(some);
+  }
+
+  /** One was damaged, and seldom is alone. */
+  void doubtAll() {
+    files.doubtAll();
   }
 
   @Override

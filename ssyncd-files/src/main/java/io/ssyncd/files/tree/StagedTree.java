@@ -205,11 +205,11 @@ final class StagedTree {
         blobs.pace.wrote(own, read);
       }
     } catch (EOFException e) {
-      blobs.doubt(hash);
+      blobs.doubtAll();
       throw e;
     }
     if (!Contents.is(digest, hash)) {
-      blobs.doubt(hash);
+      blobs.doubtAll();
       throw new IOException("the contents of " + entry.path() + " were damaged on this disk");
     }
   }

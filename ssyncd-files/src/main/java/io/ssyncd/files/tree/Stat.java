@@ -58,6 +58,11 @@ record Stat(
     return mode & 0777;
   }
 
+  /** Whether only the sticky bit keeps those who may write a directory off each other's files. */
+  boolean needsStickyBit() {
+    return (mode & 01000) != 0 && (mode & 0022) != 0;
+  }
+
   long modifiedMs() {
     return Math.floorDiv(modifiedNanos, NANOS);
   }

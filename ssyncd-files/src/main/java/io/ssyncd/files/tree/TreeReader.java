@@ -172,6 +172,9 @@ final class TreeReader {
       found.obstruct(unsafe(path, "is a mount point: exclude it"));
       return;
     }
+    if (stat.needsStickyBit()) {
+      found.object(unsafe(path, "has the sticky bit, which other members would lack: exclude it"));
+    }
     TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
     int before = found.entries.size();
     try (SecureDirectoryStream<Path> inner =

@@ -427,6 +427,16 @@ final class FakeHost {
     }
 
     @Override
+    public void doubt(Collection<Hash> some) {
+      synchronized (FakeHost.this) {
+        some.forEach(
+            hash ->
+                blobs.computeIfPresent(
+                    hash, (its, bytes) -> Hash.of(bytes).equals(its) ? bytes : null));
+      }
+    }
+
+    @Override
     public Batch batch() {
       List<byte[]> came = new ArrayList<>();
       return new Batch() {

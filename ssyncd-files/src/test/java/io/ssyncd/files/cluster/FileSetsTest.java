@@ -18,6 +18,7 @@ import io.ssyncd.session.Bytes;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -291,6 +293,26 @@ class FileSetsTest {
   }
 
   @Test
+  @Tag("long")
+  void oldContentsLeaveTheirAuthorToo_andRefusedOnesStayWithItAlone() throws Exception {
+    begin(false, "a", "b");
+    cluster.publish("a", "key", "secret");
+    cluster.awaitEqual(List.of("a", "b"));
+    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
+    for (int i = 0; i <= cluster.leavingOut().keep(); i++) {
+      cluster.publish("b", "key", "next " + i);
+      cluster.awaitEqual(List.of("a", "b"));
+    }
+    assertThat(cluster.publish("b", "key", "refuse a").state()).isEqualTo(State.DROPPED);
+    cluster.publish("b", "key", "last");
+
+    awaitThat(
+        "both are gone",
+        () -> Collections.disjoint(cluster.host("a").texts(), List.of("secret", "refuse a")));
+    assertThat(cluster.host("b").texts()).contains("refuse a");
+  }
+
+  @Test
   void aFirstVersionThatIsTakenBackStaysAndIsNamed() throws Exception {
     begin(false, "a", "b");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
@@ -421,6 +443,7 @@ class FileSetsTest {
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
         .succeedsWithin(PATIENCE)
         .satisfies(dry -> assertThat(dry.state()).isEqualTo(State.DROPPED))
+        .satisfies(dry -> assertThat(dry.note()).isEqualTo("dry run"))
         .satisfies(dry -> assertThat(dry.why()).isNull());
     assertThat(cluster.host("b").live()).containsEntry("index", "two");
     cluster.awaitVersion("b");
@@ -462,7 +485,9 @@ class FileSetsTest {
     cluster.kill("b");
     cluster.kill("c");
     cluster.host("a").edit("index", "broken");
+    awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).equal());
     assertThat(cluster.sets("a").restoreLastKnown(SET)).succeedsWithin(PATIENCE);
+    assertThat(cluster.sets("a").status().get(0).members().get(0).equal()).isTrue();
     assertThat(cluster.host("a").live()).containsEntry("index", "hello");
     assertThat(cluster.host("a").texts()).contains("broken");
   }

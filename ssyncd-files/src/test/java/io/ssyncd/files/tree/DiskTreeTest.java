@@ -267,6 +267,13 @@ class DiskTreeTest {
   }
 
   @Test
+  void aDirectoryThatWouldBeOpenToAllWithoutItsStickyBitIsRefused() throws Exception {
+    one.write("tmp/a", "1");
+    Files.setAttribute(one.etc.resolve("tmp"), "unix:mode", 01777);
+    refuses(Reason.UNSAFE, "tmp has the sticky bit", one::collect);
+  }
+
+  @Test
   void aNewDirectoryComesByOneRename() throws Exception {
     one.write("new/a", "1").write("new/deep/b", "2").write("new-c", "3").link("new/link", "a");
     Files.setAttribute(one.etc.resolve("new/deep"), "unix:mode", 0710);

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What happens on ordinary days: no edit is gone, and no two versions are live. */
 @Tag("long")
@@ -54,14 +56,15 @@ class FilesMishapTest {
     assertThat(sets.awaitEverywhere("main", "deployed")).containsKey("kept");
   }
 
-  @Test
-  void contentsThatAreDeletedOnAllMembersAreKeptAnew_soThereIsAWayBack() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"rm -r \"$0\"", "truncate -s 20 \"$0\"/*.pack"})
+  void contentsThatAreLostOnAllMembersAreKeptAnew_soThereIsAWayBack(String loss) throws Exception {
     Member author = members.get(0);
     sets.edit(author, "main", "good");
     sets.awaitEverywhere("main", "good");
     for (Member member : members) {
       Path blobs = member.data().resolve("files/blobs");
-      Files.move(blobs, dir.resolve("deleted-of-" + member.name()));
+      Command.run(List.of("sh", "-c", loss + " || " + loss, blobs.toString())).ok();
     }
     sets.gate(members.get(1)).set("fails");
     sets.edit(author, "main", "bad");
