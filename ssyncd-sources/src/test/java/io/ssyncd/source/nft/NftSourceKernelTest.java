@@ -144,7 +144,7 @@ class NftSourceKernelTest {
       }
       do {
         assertThat(new MapLook(map, 0, () -> false).run(asked)).isTrue();
-      } while (held() > stay);
+      } while (held() != stay); // fewer, if all listings so far have passed somebody over
     }
 
     assertThat(asked.found).as("who was there, and missing in a listing").isNotEmpty();
