@@ -10,15 +10,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * How a member has set a set up, as far as others compare that: value i32 of each key | directory.
  *
  * @param values a hash of each key's, in the order of {@link #KEYS}
- * @param directory the same for members that use one directory of one host; empty if it is missing
+ * @param directory the same for members that use one directory of one host; empty if unknown
  */
 record Setup(List<Integer> values, String directory) {
   static final String EXCLUDE = "exclude";
+
+  private static final Logger log = LoggerFactory.getLogger(Setup.class);
 
   private static final List<String> KEYS =
       List.of("path", "members", "check", "reload", "collect", EXCLUDE, "settle", "keep");
@@ -46,7 +50,8 @@ record Setup(List<Integer> values, String directory) {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
       return new Setup(values, host + Files.getAttribute(path, "fileKey"));
     } catch (IOException e) {
-      return new Setup(values, ""); // the scan says why
+      log.debug("whether another member uses {} too cannot be told", path, e);
+      return new Setup(values, "");
     }
   }
 
