@@ -6,7 +6,7 @@
 
   <groupId>io.ssyncd</groupId>
   <artifactId>ssyncd</artifactId>
-  <version>1.0.0</version>
+  <version>1.1.0</version>
   <packaging>pom</packaging>
 
   <name>ssyncd</name>
@@ -35,7 +35,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- When this version was made, whenever it is built: archives of equal sources are equal. -->
-    <project.build.outputTimestamp>2026-12-24T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
 
     <!-- Tests: which tags run. `-Dssyncd.tests=all` and `=soak` are the profiles below. -->
     <ssyncd.excludedGroups>long,soak</ssyncd.excludedGroups>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.ssyncd</groupId>
     <artifactId>ssyncd</artifactId>
-    <version>1.0.0</version>
+    <version>1.1.0</version>
   </parent>
   <artifactId>ssyncd-data</artifactId>
   <description>ZFS and btrfs datasets: live on the leader, a copy on every other balancer.</description>

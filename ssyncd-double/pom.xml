@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.ssyncd</groupId>
     <artifactId>ssyncd</artifactId>
-    <version>1.0.0</version>
+    <version>1.1.0</version>
   </parent>
   <artifactId>ssyncd-double</artifactId>
   <description>A stand-in for Pound that speaks its session protocol and dies of what kills the real one.</description>

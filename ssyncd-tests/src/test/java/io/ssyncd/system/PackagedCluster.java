@@ -83,8 +83,8 @@ final class PackagedCluster implements AutoCloseable {
       DebianHost host = new DebianHost(dir.resolve(name), below, at.before());
       hosts.put(name, host);
       Files.createSymbolicLink(ca.resolve(name), host.root());
-      Files.copy(built.file(), host.path("/root/ssyncd_1.0.0_all.deb"));
-      Files.copy(newer.file(), host.path("/root/ssyncd_1.0.1_all.deb"));
+      Files.copy(built.file(), host.path("/root/ssyncd_1.1.0_all.deb"));
+      Files.copy(newer.file(), host.path("/root/ssyncd_1.1.1_all.deb"));
       Files.writeString(host.path("/etc/hostname"), name + "\n");
       copy(Path.of("src/test/resources/debian/editor"), host.path("/usr/local/bin/editor"));
     }
@@ -241,12 +241,12 @@ final class PackagedCluster implements AutoCloseable {
   /** What holds when all commands of a step were given. */
   void check(String step) {
     if (step.equals("Install")) {
-      archivesOf("ssyncd-cli-1.0.0.jar");
+      archivesOf("ssyncd-cli-1.1.0.jar");
       host("lb1")
           .run("grep /var/cache/ssyncd/ssyncd- /proc/$(cat /run/ssyncd.service.pid)/maps")
           .ok();
     } else if (step.equals("Upgrade")) {
-      archivesOf("ssyncd-cli-1.0.0+1.jar");
+      archivesOf("ssyncd-cli-1.1.0+1.jar");
     }
     if (step.equals("Remove")) {
       DebianHost gone = host("lb3");
