@@ -52,6 +52,9 @@ final class FollowedMap {
   /** Nothing was seen of it before. */
   private boolean first = true;
 
+  /** When the first look ended, in the time of records. Only valid once {@link #first} is false. */
+  private long firstLookEndMs;
+
   /** Elements are held against what the cluster has. */
   private boolean comparing = true;
 
@@ -90,6 +93,9 @@ final class FollowedMap {
 
   /** The look has come to its end, and all that did not show has been asked for. */
   synchronized void endLook() {
+    if (first) {
+      firstLookEndMs = now();
+    }
     first = false;
     comparing = false;
   }
@@ -135,10 +141,14 @@ final class FollowedMap {
       index = known.add(element.key(), element.data());
       known.end(index, endMs);
     }
-    boolean news =
-        comparing && !known.is(index, SEEN | OUTDATED)
-            ? differs(index, element, endMs)
-            : isNew || changed(index, element, endMs);
+    boolean news;
+    if (isNew && !first && wasStaleAtFirstLook(element, endMs)) {
+      news = outdated(index);
+    } else if (comparing && !known.is(index, SEEN | OUTDATED)) {
+      news = differs(index, element, endMs);
+    } else {
+      news = isNew || changed(index, element, endMs);
+    }
     known.note(index, SEEN, true);
     if (news) {
       known.note(index, OUTDATED, false);
@@ -182,13 +192,41 @@ final class FollowedMap {
     if (held == null) {
       return !first || !isLeftOver(record) || outdated(index);
     }
-    long heldEndMs = NftEntry.of(held).map(NftEntry::endMs).orElse(held.usedMs() + here.lifeMs());
+    long heldEndMs = endMs(held, here);
     long later = endMs - heldEndMs;
     if (first && later < -NOISE_MS) {
       return outdated(index);
     }
     known.told(index, heldEndMs);
     return !record.sameTarget(held) || later < -NOISE_MS || later > refresh(here);
+  }
+
+  /**
+   * Whether the cluster had deleted this element, or moved its client to another backend, before
+   * the first look. That look detects such elements, but its listing can omit some (see {@link
+   * NftMaps#list}). They first appear in a later listing and must not be replicated as new.
+   */
+  private boolean wasStaleAtFirstLook(Element element, long endMs) {
+    NftEntry here = entry(element, endMs);
+    if (here.usedMs() + NOISE_MS >= firstLookEndMs) {
+      return false;
+    }
+    OpaqueRecord record = here.toRecord();
+    // An element deleted since the first look has been added again, as when an operator restores
+    // a saved map with its remaining times. That is a change to replicate.
+    if (reporter.isDeleting(record.key())
+        || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstLookEndMs) {
+      return false;
+    }
+    SessionRecord held = reporter.table().get(record.key());
+    return held == null
+        ? isLeftOver(record)
+        : !record.sameTarget(held) && endMs + NOISE_MS < endMs(held, here);
+  }
+
+  /** When a record expires. A record of a later format is assumed to live as long as ours. */
+  private static long endMs(SessionRecord held, NftEntry here) {
+    return NftEntry.of(held).map(NftEntry::endMs).orElse(held.usedMs() + here.lifeMs());
   }
 
   private boolean outdated(int index) {

@@ -176,6 +176,74 @@ class FollowedMapTest {
   }
 
   @Test
+  void staleElementOmittedFromTheFirstListingDoesNotOverwriteANewerBackend() {
+    hold(TWO, LIFE);
+    lookWithoutTheElement();
+
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(look(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void staleElementOmittedFromTheFirstListingDoesNotRestoreADeletedRecord() {
+    hold(ONE, LIFE);
+    steadyMs = deleteRecord() + 1_000;
+    lookWithoutTheElement();
+
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(look(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
+  void elementOmittedFromTheFirstListingIsReplicatedIfTheClusterHasNothingNewer() {
+    lookWithoutTheElement();
+    assertThat(look(ONE, LIFE - 30_000)).as("no record").hasSize(1);
+
+    map = new FollowedMap(shape, reporter, clock, 10);
+    lookWithoutTheElement();
+    assertThat(look(TWO, LIFE - 10_000)).as("an older record").hasSize(1);
+  }
+
+  @Test
+  void elementRestoredAfterItsDeletionIsReplicated() {
+    steadyMs = System.currentTimeMillis() - 10_000;
+    look(ONE, LIFE - 30_000);
+    lookWithoutTheElement();
+    reporter.confirm();
+    assertThat(intake.table().get(key())).isNull();
+
+    assertThat(look(ONE, LIFE - 30_000)).hasSize(1);
+  }
+
+  @Test
+  void elementRestoredBeforeItsDeletionIsCommittedIsReplicated() {
+    look(ONE, LIFE);
+    intake.full(true);
+    lookWithoutTheElement();
+    intake.full(false);
+    assertThat(intake.table().get(key())).isNotNull();
+
+    assertThat(look(TWO, LIFE - 30_000)).hasSize(1);
+  }
+
+  /** A look whose listing is empty. If the element is known, it is reported as deleted. */
+  private void lookWithoutTheElement() {
+    map.beginLook();
+    boolean unused = map.gone(map.unseen(1, Long.MAX_VALUE));
+    map.endLook();
+  }
+
+  /** Deletes the record as another leader would, and returns the time that the table recorded. */
+  private long deleteRecord() {
+    intake.apply(new Mutation.Delete(key()));
+    return intake.table().droppedAtMs(key()).orElseThrow();
+  }
+
+  @Test
   void onlyWhatWasAskedForAndDidNotShowIsDeleted() {
     look(ONE, LIFE);
     intake.forget();
