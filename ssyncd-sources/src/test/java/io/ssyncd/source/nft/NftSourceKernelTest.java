@@ -14,16 +14,19 @@ import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TableIntake;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -126,45 +129,64 @@ class NftSourceKernelTest {
   }
 
   /**
-   * The kernel begins each piece of a listing at the first element anew: whoever stays is passed
-   * over where others have gone meanwhile. So it is looked at until that has happened.
+   * The kernel resumes a listing by skipping as many elements as it has already sent. If some of
+   * those have gone meanwhile, it skips live ones. Expiry causes this in production; the test
+   * deletes elements in the middle of a listing, so that it does not depend on timing.
    */
   @Test
-  void whoStaysIsNeverDeletedThoughListingsMissHim() throws Exception {
-    int stay = 20_000;
-    write(0, stay, 110_000);
-    Reporter reporter = new Reporter(intake, new SourceHealth());
+  void elementsOmittedFromAListingAreNotDeleted() throws Exception {
+    MapShape shape = maps.find(MAP).orElseThrow();
+    List<Bytes> staying = clients(0, 10_000);
+    List<Bytes> leaving = clients(10_000, 20_000);
+    write(0, 20_000, 120_000);
     FollowedMap map =
-        new FollowedMap(maps.find(MAP).orElseThrow(), reporter, HostClock.system(), 10);
-    AskedMaps asked = new AskedMaps(maps);
-    for (int round = 0; asked.found.isEmpty() && round < 30; round++) {
-      for (int part = 0; part < 20; part++) {
-        int from = stay + part * 1_000;
-        write(from, from + 1_000, 300 + part * 100);
-      }
-      do {
-        assertThat(new MapLook(map, 0, () -> false).run(asked)).isTrue();
-      } while (held() != stay); // fewer, if all listings so far have passed somebody over
+        new FollowedMap(shape, new Reporter(intake, new SourceHealth()), HostClock.system(), 10);
+    // Look up every key, because any listing may be incomplete.
+    for (Element element : maps.get(shape, clients(0, 20_000))) {
+      boolean unused = map.take(element, 0);
     }
+    assertThat(held()).isEqualTo(20_000);
 
-    assertThat(asked.found).as("who was there, and missing in a listing").isNotEmpty();
-    assertThat(held()).isEqualTo(stay);
-    assertThat(intake.offered())
-        .filteredOn(each -> each instanceof Mutation.Delete gone && client(gone) < stay)
-        .isEmpty();
+    Set<Bytes> listed = new HashSet<>();
+    try (NftMaps secondSocket = namespace.call(HostMaps::open)) {
+      NftMaps shrinking =
+          new ObservedMaps(
+              maps,
+              element -> {
+                if (listed.add(element.key()) && listed.size() == 5_000) {
+                  delete(secondSocket, shape, leaving);
+                }
+              });
+      assertThat(new MapLook(map, 0, () -> false).run(shrinking)).isTrue();
+    }
+    assertThat(listed.containsAll(staying)).as("the listing was complete").isFalse();
+    // This look finds the deletions of elements that were listed before they were deleted.
+    assertThat(new MapLook(map, 0, () -> false).run(maps)).isTrue();
+
+    Set<Bytes> deleted =
+        intake.offered().stream()
+            .filter(Mutation.Delete.class::isInstance)
+            .map(each -> NftEntry.registers((OpaqueKey) ((Mutation.Delete) each).key()))
+            .collect(Collectors.toSet());
+    assertThat(staying.stream().filter(deleted::contains).count()).as("wrongly deleted").isZero();
+    assertThat(deleted.size()).isEqualTo(leaving.size());
+    assertThat(held()).isEqualTo(staying.size());
   }
 
-  private static int client(Mutation.Delete gone) {
-    byte[] key = NftEntry.registers((OpaqueKey) gone.key()).toArray();
-    return ByteBuffer.wrap(key).getInt() - 0x0A000000;
+  private static List<Bytes> clients(int from, int to) {
+    return IntStream.range(from, to).mapToObj(NftSourceKernelTest::client).toList();
   }
 
-  /** Remembers who was there when he was asked for. */
-  private record AskedMaps(NftMaps maps, List<Element> found) implements NftMaps {
-    AskedMaps(NftMaps maps) {
-      this(maps, new ArrayList<>());
+  private static void delete(NftMaps from, MapShape map, List<Bytes> keys) {
+    try {
+      assertThat(from.write(map, keys, List.of())).isEmpty();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
+  }
 
+  /** Calls {@code onListed} for each element of a listing, while the listing is in progress. */
+  private record ObservedMaps(NftMaps maps, Consumer<Element> onListed) implements NftMaps {
     @Override
     public List<MapShape> all() throws IOException {
       return maps.all();
@@ -177,14 +199,12 @@ class NftSourceKernelTest {
 
     @Override
     public void list(MapShape map, Consumer<Element> each) throws IOException {
-      maps.list(map, each);
+      maps.list(map, each.andThen(onListed));
     }
 
     @Override
     public List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException {
-      List<Element> there = maps.get(map, keys);
-      found.addAll(there);
-      return there;
+      return maps.get(map, keys);
     }
 
     @Override
@@ -195,7 +215,7 @@ class NftSourceKernelTest {
 
     @Override
     public void close() {
-      // It is the test's.
+      // The test closes the underlying maps.
     }
   }
 
