@@ -169,8 +169,9 @@ class RealMapsTest {
   void packetsGoOnMeanwhile() throws Exception {
     MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     int clients = 20_000;
+    List<Element> held = new ArrayList<>();
     for (int i = 0; i < clients; i++) {
-      hold(map, i, 0x200, random.nextInt(110_000));
+      held.add(hold(map, i, 0x200, random.nextInt(110_000)).element(map));
     }
     AtomicBoolean over = new AtomicBoolean();
     AtomicInteger packets = new AtomicInteger();
@@ -201,13 +202,22 @@ class RealMapsTest {
     System.out.println(packets + " packets; " + report);
     assertThat(report.complete()).isTrue();
     assertThat(report.applied() + report.unchanged() + report.expired()).isEqualTo(clients);
-    Map<Bytes, Element> there = there(map);
+    // On a slow host the oldest elements are expiring by now, and a listing would omit live ones.
+    Map<Bytes, Element> there = new HashMap<>();
+    for (Element each : kernel.get(map, held.stream().map(Element::key).toList())) {
+      there.put(each.key(), each);
+    }
+    long expiredBeforeMs = System.currentTimeMillis() + ElementWriter.SLACK_MS;
     long shortened =
         seen.entrySet().stream()
+            .filter(each -> each.getValue() > expiredBeforeMs)
             .filter(each -> there.get(each.getKey()).endMs() < each.getValue() - 50)
             .count();
     System.out.println(shortened + " of " + seen.size() + " were shortened");
-    assertThat(there).hasSizeGreaterThanOrEqualTo(clients - (int) report.expired());
+    assertThat(held)
+        .filteredOn(each -> each.endMs() > expiredBeforeMs && !there.containsKey(each.key()))
+        .as("elements that are missing before their expiry")
+        .isEmpty();
   }
 
   /** What an update does, in the one way that a program can: the end is a life from now. */
