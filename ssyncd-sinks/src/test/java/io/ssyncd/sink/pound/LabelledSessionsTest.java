@@ -248,7 +248,9 @@ class LabelledSessionsTest extends PoundFixture {
     PoundEndpoint endpoint = endpoint();
     live(endpoint);
     endpoint.source().start(log);
-    within().until(() -> !log.waiting.isEmpty()); // twice if a dump ends now
+    // The start and the end of the first dump each trigger a comparison. If both run after the
+    // start, the uncommitted refresh is offered twice, so do not wait for an exact count.
+    within().until(() -> !log.waiting.isEmpty());
 
     log.readsLabels = true;
     within().until(() -> log.compared);
