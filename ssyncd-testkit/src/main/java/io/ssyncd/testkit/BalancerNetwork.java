@@ -92,7 +92,8 @@ public final class BalancerNetwork implements AutoCloseable {
 
   /** The namespace that a member lives in. */
   public NetworkNamespace of(Member member) {
-    return namespaces.get(hosts().indexOf(member.host()));
+    return namespaces.get(
+        hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
   }
 
   /** Cuts a balancer's cable, or plugs it in again. */

@@ -26,12 +26,19 @@ public final class DataHost implements AutoCloseable {
    * The kernel frees a loop device of {@code -o loop} with its last mount. With discards, a disk
    * that was full would stay so for half a minute after it was emptied.
    */
-  private static final String BTRFS =
+  private static final String MOUNT_BTRFS =
       """
-      mkfs.btrfs -q -m single "$disk" >&2
       mount -o loop,nodiscard "$disk" "$mount"
       trap 'umount -l "$mount"; rm -f "$disk"' EXIT
       """;
+
+  private static final String BTRFS = "mkfs.btrfs -q -m single \"$disk\" >&2\n" + MOUNT_BTRFS;
+
+  /**
+   * The kernel cannot mount two file systems with the same UUID, so a copy gets a new one. The
+   * UUIDs of its subvolumes do not change.
+   */
+  private static final String BTRFS_IMAGE = "btrfstune -f -u \"$disk\" >&2\n" + MOUNT_BTRFS;
 
   /** Its socket, its lock and its list of pools have fixed places. */
   private static final String ZFS =
@@ -90,6 +97,29 @@ public final class DataHost implements AutoCloseable {
   /** The same of another size, at least 128 MiB. Only what is written takes room. */
   public static DataHost btrfs(Path dir, long bytes) {
     return start(dir.toAbsolutePath(), bytes, BTRFS);
+  }
+
+  /** A host with a copy of an image that {@link #saveBtrfsImage} wrote. */
+  public static DataHost btrfsFrom(Path dir, Path image) {
+    try {
+      copySparse(image, Files.createDirectories(dir).resolve("disk"));
+      return start(dir.toAbsolutePath(), Files.size(image), BTRFS_IMAGE);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Makes the btrfs file system read-only and copies its disk to a sparse file. */
+  public void saveBtrfsImage(Path image) {
+    run("btrfs", "filesystem", "sync", mount.toString()).ok();
+    // Trimming zeroes the freed blocks, so that the image compresses well.
+    run("fstrim", mount.toString()).ok();
+    run("mount", "-o", "remount,ro", mount.toString()).ok();
+    copySparse(mount.resolveSibling("disk"), image);
+  }
+
+  private static void copySparse(Path from, Path to) {
+    Command.run(List.of("cp", "--sparse=always", from.toString(), to.toString())).ok();
   }
 
   /** One with 512 MiB of ZFS; {@code dir} is for it alone, and is made if it is not there. */

@@ -68,7 +68,9 @@ public final class WatchStream implements AutoCloseable {
           throw new IOException("the watch ended: " + line);
         }
         began.complete(null);
-        if (item.path("op").asText().equals("put") && item.hasNonNull("key")) {
+        if (item.path("op").asText().equals("put")
+            && item.path("kind").asText().equals("http")
+            && item.hasNonNull("key")) {
           puts.put(item.path("key").asText(), now);
         }
       }

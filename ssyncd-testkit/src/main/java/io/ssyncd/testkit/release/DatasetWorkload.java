@@ -1,0 +1,78 @@
+package io.ssyncd.testkit.release;
+
+import static io.ssyncd.testkit.ControlCall.request;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.testkit.Member;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.SortedMap;
+
+/** Writes to the live dataset on the leader and takes a generation after each change. */
+final class DatasetWorkload implements Workload {
+  private final Testbed testbed;
+  private final Map<String, SortedMap<String, String>> generations = new LinkedHashMap<>();
+  private String newest = "";
+  private long newestEpochSecond;
+
+  DatasetWorkload(Testbed testbed) {
+    this.testbed = testbed;
+  }
+
+  /** The {@link TreeListing} of each generation by its name, oldest first. */
+  Map<String, SortedMap<String, String>> generations() {
+    return Collections.unmodifiableMap(generations);
+  }
+
+  @Override
+  public void change(Member leader, int round) {
+    boolean first = generations.isEmpty();
+    if (first) {
+      testbed.createDataset(leader);
+    } else {
+      testbed.awaitDatasetLive(leader);
+    }
+    TreeEdits.apply(testbed.dataset(leader), round);
+    // Retention keeps only the newest generation of each second.
+    testbed
+        .cluster()
+        .awaitThat("the next second", () -> Instant.now().getEpochSecond() > newestEpochSecond);
+    newest =
+        Requests.require(
+                leader, request(first ? "data-start" : "data-snapshot").put("set", Testbed.DATASET))
+            .result()
+            .path("generation")
+            .asText();
+    newestEpochSecond = Instant.now().getEpochSecond();
+    assertThat(generations).as("generations before this change").doesNotContainKey(newest);
+    generations.put(newest, TreeListing.of(testbed.dataset(leader)));
+  }
+
+  @Override
+  public void verify(Member leader) {
+    testbed.awaitDatasetCopies(leader, newest);
+    assertThat(TreeListing.of(testbed.dataset(leader)))
+        .as("live dataset on %s", leader.name())
+        .isEqualTo(generations.get(newest));
+    for (Member member : testbed.cluster().members()) {
+      assertThat(Requests.dataset(member).path("generations").findValuesAsText("name"))
+          .as("catalogue on %s", member.name())
+          .containsExactlyElementsOf(generations.keySet());
+      // A member that was down skips the generations that it missed.
+      assertThat(testbed.generationsOnDisk(member, generations.keySet()))
+          .as("generations on the disk of %s", member.name())
+          .containsKey(newest)
+          .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));
+      assertThat(Requests.dataset(member).path("aside"))
+          .as("data that %s has set aside", member.name())
+          .isEmpty();
+    }
+  }
+
+  @Override
+  public String summary() {
+    return generations.size() + " generations";
+  }
+}

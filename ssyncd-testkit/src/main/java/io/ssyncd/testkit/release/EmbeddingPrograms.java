@@ -1,0 +1,77 @@
+package io.ssyncd.testkit.release;
+
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.Distribution;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Checks source and binary compatibility with programs that were written against an old release.
+ * Their sources are the resources in {@code /released}.
+ */
+final class EmbeddingPrograms {
+  /** Embeds a node. Written against fdf1d37. */
+  private static final String EMBEDDING = "EmbeddingProgram";
+
+  /** Adds a record kind and a service to the daemon. Written against 1.0.0. */
+  private static final String PLUG_IN = "PlugInProgram";
+
+  private final Path directory;
+  private final List<String> programs;
+
+  private EmbeddingPrograms(Path directory, List<String> programs) {
+    this.directory = directory;
+    this.programs = programs;
+  }
+
+  /**
+   * Compiles the programs with each release and runs both builds with the new one.
+   *
+   * @param withPlugIn whether the old release supports plug-ins
+   * @throws AssertionError with the output of the compiler or program that failed
+   */
+  static void run(Path directory, Distribution old, Distribution next, boolean withPlugIn)
+      throws IOException {
+    EmbeddingPrograms programs =
+        new EmbeddingPrograms(
+            Files.createDirectories(directory.resolve("embedding")),
+            withPlugIn ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
+    programs.run(programs.compile(old, "old"), next);
+    programs.run(programs.compile(next, "new"), next);
+    System.out.println("upgrade-drill: programs written for the old release run with the new one");
+  }
+
+  private Path compile(Distribution release, String name) throws IOException {
+    Path classes = Files.createDirectory(directory.resolve(name));
+    String javac = Path.of(System.getProperty("java.home"), "bin", "javac").toString();
+    List<String> command = new ArrayList<>(List.of(javac, "-J-XX:TieredStopAtLevel=1"));
+    command.addAll(List.of("-d", classes.toString(), "-cp", classPath(release)));
+    for (String program : programs) {
+      Path source = classes.resolve(program + ".java");
+      try (InputStream resource =
+          getClass().getResourceAsStream("/released/" + program + ".java")) {
+        command.add(Files.write(source, resource.readAllBytes()).toString());
+      }
+    }
+    Command.run(command).ok();
+    return classes;
+  }
+
+  private void run(Path classes, Distribution release) throws IOException {
+    String script =
+        ". '%s/lib/java.sh' && exec \"$java\" $java_flags -XX:TieredStopAtLevel=1 -cp '%s:%s' \"$@\""
+            .formatted(release.home(), classes, classPath(release));
+    for (String program : programs) {
+      Path data = Files.createTempDirectory(directory, "data");
+      Command.run(List.of("sh", "-c", script, "sh", program, data.toString())).ok();
+    }
+  }
+
+  private static String classPath(Distribution release) {
+    return release.home().resolve("lib") + "/*";
+  }
+}

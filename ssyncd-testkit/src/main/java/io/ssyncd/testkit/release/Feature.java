@@ -1,0 +1,45 @@
+package io.ssyncd.testkit.release;
+
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** What a {@link Testbed} can replicate in addition to Pound sessions. */
+public enum Feature {
+  RECENT("xt_recent tables", "ip", "iptables-legacy", "ip6tables-legacy"),
+  NFT("nftables maps", "ip", "nft"),
+  FILE_SET("the file set"),
+  DATASET("the dataset", "mkfs.btrfs", "btrfs", "btrfstune");
+
+  private final String description;
+
+  @SuppressWarnings("ImmutableEnumChecker") // List.of is immutable.
+  private final List<String> programs;
+
+  Feature(String description, String... programs) {
+    this.description = description;
+    this.programs = List.of(programs);
+  }
+
+  /** Why this machine cannot run the feature, or empty if it can. */
+  public Optional<String> obstacle() {
+    if (this != FILE_SET && !NetworkNamespace.allowed()) {
+      return Optional.of("root is required");
+    }
+    if (this == DATASET && !Files.exists(Path.of("/dev/loop-control"))) {
+      return Optional.of("this machine has no loop devices");
+    }
+    return programs.stream()
+        .filter(program -> Command.find(program).isEmpty())
+        .findFirst()
+        .map(program -> program + " is not installed (scripts/install-packages long-tests)");
+  }
+
+  @Override
+  public String toString() {
+    return description;
+  }
+}

@@ -1,0 +1,86 @@
+package io.ssyncd.testkit.release;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.Member;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * Two nftables maps on each balancer, one with a plain key and one with a concatenated key. A line
+ * is {@code FAMILY TABLE MAP KEY : DATA}.
+ */
+final class NftStore implements RecordStore {
+  static final String MAPS = "inet shop clients*";
+  private static final String IPV4_MAP = "inet shop clients4";
+  private static final String IPV6_MAP = "inet shop clients6";
+
+  private static final String RULES =
+      """
+      add table inet shop
+      add map %1$s { type ipv4_addr : mark; flags timeout; timeout %3$dd; }
+      add map %2$s { type ipv6_addr . inet_service : mark; flags timeout; timeout %3$dd; }
+      """
+          .formatted(IPV4_MAP, IPV6_MAP, Testbed.RECORD_LIFETIME.toDays());
+
+  /** An element in the output of {@code nft list map}; the groups are its key and its data. */
+  private static final Pattern ELEMENT =
+      Pattern.compile("(\\S+(?: \\. \\d+)?)(?: timeout \\S+)? expires \\S+ : (0x\\w+)");
+
+  /** Creates the maps. */
+  NftStore(List<Host> hosts) {
+    hosts.forEach(host -> nft(host, RULES));
+  }
+
+  @Override
+  public String kind() {
+    return "nft";
+  }
+
+  @Override
+  public Set<String> add(Member member, int round) {
+    return Set.of(
+        add(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
+        add(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
+        add(member, IPV6_MAP, "2001:db8::" + round + " . 443", 0x400 + round));
+  }
+
+  private static String add(Member member, String map, String key, int mark) {
+    String data = "0x%x".formatted(mark);
+    nft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
+    return line(map, key, data);
+  }
+
+  @Override
+  public Set<String> read(Member member) {
+    Set<String> lines = new HashSet<>();
+    for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
+      ELEMENT
+          .matcher(nft(member.host(), "list map " + map))
+          .results()
+          .forEach(element -> lines.add(line(map, element.group(1), element.group(2))));
+    }
+    return lines;
+  }
+
+  @Override
+  public String line(JsonNode item) {
+    return line(item.path("scope").asText(), item.path("key").asText(), item.path("data").asText());
+  }
+
+  /** Normalizes the key's address and the mark, because nft and ssyncd format them differently. */
+  private static String line(String map, String key, String mark) {
+    String[] fields = key.split(" \\. ", -1);
+    fields[0] = RecordStore.canonicalAddress(fields[0]);
+    return "%s %s : 0x%x".formatted(map, String.join(" . ", fields), Long.decode(mark));
+  }
+
+  private static String nft(Host host, String commands) {
+    return Command.run(host.command(Command.find("nft").orElseThrow().toString(), commands))
+        .ok()
+        .out();
+  }
+}

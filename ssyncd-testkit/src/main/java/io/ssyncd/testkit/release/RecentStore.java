@@ -1,0 +1,79 @@
+package io.ssyncd.testkit.release;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/** One IPv4 and one IPv6 xt_recent table on each balancer. A line is {@code TABLE ADDRESS}. */
+final class RecentStore implements RecordStore {
+  static final String IPV4_TABLE = "T4";
+  private static final String IPV6_TABLE = "T6";
+
+  private final BalancerNetwork network;
+
+  /** Creates the tables. */
+  RecentStore(BalancerNetwork network) throws IOException, InterruptedException {
+    this.network = network;
+    for (NetworkNamespace balancer : network.namespaces()) {
+      balancer.recentTable(IPV4_TABLE, false);
+      balancer.recentTable(IPV6_TABLE, true);
+    }
+  }
+
+  @Override
+  public String kind() {
+    return "recent";
+  }
+
+  /** The kernel keeps 100 entries in a table by default, which allows 50 rounds. */
+  @Override
+  public Set<String> add(Member member, int round) {
+    return Set.of(
+        hit(member, IPV4_TABLE, "203.0.113." + round, 1),
+        hit(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
+        hit(member, IPV6_TABLE, "2001:db8::" + round, 1));
+  }
+
+  /** Adds timestamps to an entry, as packets from the address would, and returns its line. */
+  String hit(Member member, String table, String address, int times) {
+    try {
+      for (int i = 0; i < times; i++) {
+        Files.writeString(network.of(member).recentTables().resolve(table), "+" + address);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return line(table, address);
+  }
+
+  @Override
+  public Set<String> read(Member member) {
+    Set<String> lines = new HashSet<>();
+    try {
+      for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
+        for (String row : Files.readAllLines(network.of(member).recentTables().resolve(table))) {
+          lines.add(line(table, row.substring("src=".length(), row.indexOf(' '))));
+        }
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return lines;
+  }
+
+  @Override
+  public String line(JsonNode item) {
+    return line(item.path("scope").asText(), item.path("address").asText());
+  }
+
+  private static String line(String table, String address) {
+    return table + " " + RecordStore.canonicalAddress(address);
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.testkit.release;
+
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Random;
+
+/** The edits that the workloads make to a file set or a dataset. */
+final class TreeEdits {
+  private static final List<String> MODES = List.of("rw-r--r--", "rw-------", "rwxr-x---");
+
+  private TreeEdits() {}
+
+  /**
+   * Rewrites a text file, adds a binary file, deletes an older one, changes a mode and retargets a
+   * symbolic link. The result differs for each round.
+   */
+  static void apply(Path root, int round) {
+    try {
+      Path keys = Files.createDirectories(root.resolve("keys"));
+      Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));
+      write(
+          root.resolve("main.cfg"), ("round " + round + "\n").getBytes(StandardCharsets.UTF_8), 0);
+      write(root.resolve("empty"), new byte[0], round);
+      byte[] binary = new byte[48];
+      new Random(round).nextBytes(binary);
+      write(keys.resolve(round + ".key"), binary, round);
+      if (NetworkNamespace.allowed()) {
+        // Only root can give a file away. On Debian these are the user daemon and the group bin.
+        Files.setAttribute(keys.resolve(round + ".key"), "unix:uid", 1);
+        Files.setAttribute(keys.resolve(round + ".key"), "unix:gid", 2);
+      }
+      Files.deleteIfExists(keys.resolve((round - 2) + ".key"));
+      Files.deleteIfExists(root.resolve("current"));
+      Files.createSymbolicLink(root.resolve("current"), Path.of("keys", round + ".key"));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void write(Path file, byte[] content, int modeIndex) throws IOException {
+    Files.write(file, content);
+    Files.setPosixFilePermissions(
+        file, PosixFilePermissions.fromString(MODES.get(modeIndex % MODES.size())));
+  }
+}

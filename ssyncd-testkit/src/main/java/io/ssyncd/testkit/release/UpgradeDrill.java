@@ -1,0 +1,236 @@
+package io.ssyncd.testkit.release;
+
+import static io.ssyncd.testkit.ControlCall.request;
+import static java.util.stream.Collectors.joining;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.testkit.AcknowledgedSessions;
+import io.ssyncd.testkit.Clients;
+import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A rolling upgrade of three members under client traffic, including a rollback of one member.
+ *
+ * <p>In each mix of releases, a member of each release leads and changes every kind of replicated
+ * state. State also changes while a member is down, so that the member has to catch up from the
+ * other release. After each step all members must hold everything that was acknowledged.
+ */
+public final class UpgradeDrill implements AutoCloseable {
+  /** Kept low: on a slow machine each step takes longer, and each step lists all sessions. */
+  private static final int CLIENTS_PER_SECOND = 10;
+
+  private static final int CLIENTS_PER_STEP = 10;
+
+  /** The exit code of a JVM that received SIGTERM. */
+  private static final int TERMINATED = 143;
+
+  /** The exit code of {@code digest} while a member is unreachable. */
+  private static final int INCOMPLETE = 75;
+
+  private final Distribution old;
+  private final Distribution next;
+  private final Testbed testbed;
+  private final Cluster cluster;
+  private final Clients clients;
+  private final AcknowledgedSessions sessions = new AcknowledgedSessions();
+  private final List<Workload> workloads = new ArrayList<>();
+  private final Optional<FileSetWorkload> fileSet;
+  private final Map<Member, Distribution> installed = new HashMap<>();
+  private int round;
+
+  private UpgradeDrill(
+      Testbed testbed, Set<Feature> features, Distribution old, Distribution next) {
+    this.old = old;
+    this.next = next;
+    this.testbed = testbed;
+    cluster = testbed.cluster();
+    clients = new Clients(cluster, Testbed.FARM, CLIENTS_PER_SECOND);
+    testbed.stores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
+    if (features.contains(Feature.DATASET)) {
+      workloads.add(new DatasetWorkload(testbed));
+    }
+    fileSet =
+        features.contains(Feature.FILE_SET)
+            ? Optional.of(new FileSetWorkload(testbed))
+            : Optional.empty();
+    fileSet.ifPresent(workloads::add);
+  }
+
+  /** Upgrades from the distribution in the first directory to the one in the second. */
+  public static void main(String[] args) throws IOException, InterruptedException {
+    if (args.length != 2) {
+      System.err.println("usage: upgrade-drill OLD_DISTRIBUTION NEW_DISTRIBUTION");
+      System.exit(64);
+    }
+    Distribution old = Distribution.in(Path.of(args[0]));
+    Distribution next = Distribution.in(Path.of(args[1]));
+    // The testkit issues the cluster's certificates with this distribution.
+    System.setProperty(Distribution.PROPERTY, old.home().toString());
+    Path directory = Files.createTempDirectory("upgrade");
+    try {
+      boolean fromFirstRelease = isFirstRelease(old, directory);
+      EmbeddingPrograms.run(directory, old, next, !fromFirstRelease);
+      Set<Feature> features = usableFeatures(fromFirstRelease);
+      try (Testbed testbed = Testbed.create(directory, features);
+          UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
+        drill.run(directory.resolve("saved.table"));
+      }
+    } catch (AssertionError | RuntimeException e) {
+      System.err.println("upgrade-drill: FAILED. The members' files are in " + directory);
+      throw e;
+    }
+    Command.run(List.of("rm", "-r", directory.toString())).ok();
+    System.exit(0);
+  }
+
+  /** The first release is the only one that rejects the {@code nft} section as unknown. */
+  private static boolean isFirstRelease(Distribution release, Path directory) throws IOException {
+    Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
+    Command.Result check =
+        Command.run(List.of(release.ssyncd().toString(), "--check", "--config", config.toString()));
+    return (check.out() + check.err()).contains("ssyncd.nft is unknown");
+  }
+
+  /** Prints each feature that is left out, with the reason. */
+  private static Set<Feature> usableFeatures(boolean fromFirstRelease) {
+    Set<Feature> features = EnumSet.noneOf(Feature.class);
+    for (Feature feature : Feature.values()) {
+      Optional<String> obstacle =
+          fromFirstRelease && feature != Feature.RECENT
+              ? Optional.of("the old release does not have this feature")
+              : feature.obstacle();
+      obstacle.ifPresentOrElse(
+          reason -> System.out.println("upgrade-drill: NOT TESTED: " + feature + ": " + reason),
+          () -> features.add(feature));
+    }
+    return features;
+  }
+
+  private void run(Path savedTable) {
+    cluster.members().forEach(member -> install(member, old));
+    cluster.startPounds().start();
+    Member leader = cluster.awaitLeader();
+    serve(leader);
+    leader.ctl("snapshot", "save", savedTable.toString()).ok();
+    // Pound's timestamps are whole seconds, and later sessions must count as used after the save.
+    long savedSecond = Instant.now().getEpochSecond();
+    cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
+
+    List<Member> followers = cluster.followers();
+    Member first = followers.get(0);
+    replace(first, next);
+    replace(leader, next);
+    replace(first, old);
+    replace(first, next);
+    replace(followers.get(1), next);
+
+    restoreOldState(savedTable);
+    System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
+  }
+
+  private void install(Member member, Distribution distribution) {
+    member.install(distribution);
+    installed.put(member, distribution);
+  }
+
+  /** Restarts a member with another release, then lets one member of each release lead. */
+  private void replace(Member member, Distribution release) {
+    clients.come();
+    int exit = member.stop();
+    if (exit != TERMINATED) {
+      throw new AssertionError(member.name() + " exited with " + exit + member.describe());
+    }
+    Member leader = cluster.awaitLeader();
+    // The file set does not change here, because a version would wait 10 s for the stopped member.
+    changeRecordsAndDataset(leader);
+    install(member, release);
+    member.start();
+    serve(member);
+    cluster.members().stream()
+        .filter(other -> !release.equals(installed.get(other)))
+        .findFirst()
+        .ifPresent(this::serve);
+  }
+
+  /** Makes the member the leader, changes all state there, and verifies all members. */
+  private void serve(Member leader) {
+    testbed.lead(leader);
+    sessions.watch(cluster);
+    clients.come();
+    changeRecordsAndDataset(leader);
+    cluster.awaitThat(
+        CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
+        () -> sessions.count(clients.at(leader)) >= CLIENTS_PER_STEP);
+    clients.leave();
+    // File sets yield the CPU to session traffic, which makes them very slow on a busy machine.
+    fileSet.ifPresent(workload -> workload.change(leader, round));
+    cluster.awaitEqual();
+    for (Member member : cluster.members()) {
+      assertThat(sessions.missingIn(member, Testbed.FARM))
+          .as("acknowledged client sessions that %s has lost", member.name())
+          .isEmpty();
+    }
+    verify(
+        leader,
+        "%s; %s leads; %d client sessions".formatted(releases(), leader.name(), sessions.count()));
+  }
+
+  private void changeRecordsAndDataset(Member leader) {
+    round++;
+    workloads.stream()
+        .filter(workload -> !(workload instanceof FileSetWorkload))
+        .forEach(workload -> workload.change(leader, round));
+  }
+
+  /**
+   * Restores the saved table and the first file version, both written by the old release. A restore
+   * keeps the records that were used after the save, so no record of a workload may be missing.
+   */
+  private void restoreOldState(Path savedTable) {
+    cluster.awaitLeader().ctl("snapshot", "restore", savedTable.toString(), "--yes").ok();
+    Member leader = cluster.awaitLeader();
+    fileSet.ifPresent(workload -> workload.restoreFirstVersion(leader));
+    verify(leader, "restored the old release's backups");
+  }
+
+  private void verify(Member leader, String step) {
+    cluster.awaitEqual();
+    workloads.forEach(workload -> workload.verify(leader));
+    ControlCall.Reply digests =
+        cluster.await(
+            "all members report their digests",
+            () ->
+                Optional.of(Requests.send(leader, request("digest")))
+                    .filter(reply -> reply.exit() != INCOMPLETE));
+    assertThat(digests.result().path("result").asText()).as("%s", digests).isEqualTo("equal");
+    System.out.printf(
+        "upgrade-drill: %s; verified %s%n",
+        step, workloads.stream().map(Workload::summary).collect(joining(", ")));
+  }
+
+  private String releases() {
+    return cluster.members().stream()
+        .map(member -> member.name() + (old.equals(installed.get(member)) ? " old" : " new"))
+        .collect(joining(", "));
+  }
+
+  @Override
+  public void close() {
+    sessions.close();
+  }
+}

@@ -1,0 +1,23 @@
+package io.ssyncd.testkit.release;
+
+import io.ssyncd.testkit.Member;
+
+/** Changes one kind of replicated state and remembers what the cluster has acknowledged. */
+interface Workload {
+  /**
+   * Makes a change on the leader and waits until the cluster has acknowledged it.
+   *
+   * @param round starts at 1 and increases with each call
+   */
+  void change(Member leader, int round);
+
+  /**
+   * Checks that every member holds all acknowledged changes. All members must be running.
+   *
+   * @throws AssertionError if anything is missing or differs
+   */
+  void verify(Member leader);
+
+  /** How much has been acknowledged, such as {@code 3 file versions}. */
+  String summary();
+}
