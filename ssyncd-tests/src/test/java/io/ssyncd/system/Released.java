@@ -4,26 +4,31 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.testkit.Command;
 import java.io.IOException;
-import java.net.URISyntaxException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a release left: the data directories of three members ({@code n1} to {@code n3}), which held
- * 790 sessions and 51 entries, and a table that was saved a little earlier.
+ * The data that the three members of a release stored.
  *
- * @param directory where all that was unpacked
+ * @param directory the unpacked archive: a data directory for each member, and a saved table
+ * @param expected what the release reported last. Every release has {@code digest} and the counts
+ *     in {@code sessions}. {@link io.ssyncd.testkit.release.StoredDataRecorder} adds the full
+ *     contents.
  */
-public record Released(Path directory) {
-  /** Unpacks what release fdf1d37 left into an empty directory. */
-  public static Released fdf1d37(Path directory) throws IOException {
-    try {
-      Path archive = Path.of(Released.class.getResource("/released/fdf1d37.tgz").toURI());
-      Command.run(List.of("tar", "-xzf", archive.toString(), "-C", directory.toString())).ok();
-      return new Released(directory);
-    } catch (URISyntaxException e) {
-      throw new IOException(e);
-    }
+public record Released(Path directory, JsonNode expected) {
+  /** A file of a release's baseline. */
+  public static Path resource(String release, String file) {
+    return Path.of("src/test/resources/released", release, file);
+  }
+
+  /** Unpacks a release's data into a new directory below {@code parent}. */
+  public static Released unpack(String release, Path parent) throws IOException {
+    Path directory = Files.createDirectory(parent.resolve(release));
+    String archive = resource(release, "stored.tgz").toString();
+    Command.run(List.of("tar", "-xzf", archive, "-C", directory.toString())).ok();
+    return new Released(
+        directory, new ObjectMapper().readTree(resource(release, "expected.json").toFile()));
   }
 
   /** A member's data directory. */
@@ -31,13 +36,15 @@ public record Released(Path directory) {
     return directory.resolve(name);
   }
 
-  /** The file of {@code snapshot save}. */
-  public Path savedTable() {
-    return directory.resolve("saved.table");
+  /** The data directories of all members. */
+  public List<Path> members() throws IOException {
+    try (var entries = Files.list(directory)) {
+      return entries.filter(entry -> Files.isDirectory(entry.resolve("log"))).sorted().toList();
+    }
   }
 
-  /** What {@code status} said of the members at the end: {@code digest}, {@code sessions}. */
-  public JsonNode status() throws IOException {
-    return new ObjectMapper().readTree(directory.resolve("expected.json").toFile());
+  /** The file that {@code snapshot save} wrote, some time before the members stopped. */
+  public Path savedTable() {
+    return directory.resolve("saved.table");
   }
 }

@@ -1,41 +1,67 @@
 package io.ssyncd.system;
 
+import static io.ssyncd.testkit.ControlCall.request;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.release.Feature;
+import io.ssyncd.testkit.release.RecordStore;
+import io.ssyncd.testkit.release.Releases;
+import io.ssyncd.testkit.release.Requests;
+import io.ssyncd.testkit.release.Testbed;
+import io.ssyncd.testkit.release.TreeListing;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.stream.Collectors;
+import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Members of a release are started with today's program on the disks that they left. Their
- * addresses are in their logs, so they get these, in a namespace.
+ * Starts this build on the disks that a release's members left. The logs contain the members'
+ * addresses, so the members run in network namespaces with those addresses.
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ReleasedClusterTest {
   private static final int FIRST_PORT = 27710;
 
+  /**
+   * No member has this VIP, so no leader collects, and the stored records keep their timestamps.
+   */
+  private static final String WITHOUT_TRAFFIC = "promotion.vip = [\"192.0.2.1\"]";
+
+  private static final ObjectMapper JSON = new ObjectMapper();
+
   @TempDir Path dir;
 
   @Test
-  void theyFormTheirClusterWithAllTheyHeldAndTakeTheirSavedTable() throws Exception {
-    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
-    Released released = Released.fdf1d37(Files.createDirectory(dir.resolve("released")));
-    JsonNode held = released.status().path("sessions");
+  void firstReleaseFormsItsClusterAndRestoresItsSavedTable() throws Exception {
+    assumeTrue(NetworkNamespace.allowed(), "network namespaces require root");
+    Released released = Released.unpack(Releases.FIRST, dir);
+    JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
-        Cluster cluster = members(network, released)) {
+        Cluster cluster = firstReleaseCluster(network, released)) {
       Member leader = cluster.startPounds().start().awaitLeader();
 
       assertThat(cluster.awaitEqual().path("sessions")).isEqualTo(held);
@@ -49,8 +75,169 @@ class ReleasedClusterTest {
     }
   }
 
-  /** The release had been told to collect a farm called extra, which is in the log too. */
-  private Cluster members(NetworkNamespace network, Released released) throws Exception {
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  void servesEverythingThatTheReleaseStored(String release) throws Exception {
+    for (Feature feature : Feature.values()) {
+      Optional<String> obstacle = feature.obstacle();
+      assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
+    }
+    Released released = Released.unpack(release, dir);
+    JsonNode expected = released.expected();
+    try (Testbed testbed = Testbed.load(dir, released.directory(), WITHOUT_TRAFFIC)) {
+      Cluster cluster = testbed.cluster().startPounds().start();
+      Member leader = awaitPromotion(cluster);
+
+      assertRecords(testbed, expected.required("records"));
+      assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
+      assertDataset(testbed, leader, expected);
+      assertFileHistory(testbed, leader, expected);
+      Requests.require(leader, request("digest"));
+
+      // A restore keeps records that were used after the save, so the table is emptied first.
+      for (RecordStore store : testbed.stores()) {
+        Requests.require(leader, request("clear").put("kind", store.kind()));
+      }
+      leader.ctl("snapshot", "restore", released.savedTable().toString(), "--yes").ok();
+      assertRecords(testbed, expected.required("savedRecords"));
+    }
+  }
+
+  /** Waits until a leader has written its Pound and kernel. */
+  private static Member awaitPromotion(Cluster cluster) {
+    return cluster.await(
+        "a leader in state VERIFIED that all members follow",
+        () ->
+            Optional.of(cluster.statuses())
+                .filter(statuses -> statuses.size() == cluster.members().size())
+                .filter(statuses -> statuses.stream().allMatch(s -> s.path("quorum").asBoolean()))
+                .flatMap(
+                    statuses ->
+                        statuses.stream()
+                            .filter(status -> status.path("state").asText().equals("VERIFIED"))
+                            .findFirst())
+                .map(status -> cluster.member(status.path("node").asText())));
+  }
+
+  private static void assertRecords(Testbed testbed, JsonNode expected) {
+    testbed.cluster().awaitEqual();
+    for (Member member : testbed.cluster().members()) {
+      for (RecordStore store : testbed.stores()) {
+        List<JsonNode> records = ofKind(expected, store);
+        assertThat(Requests.records(member, store.kind()))
+            .as("%s records on %s", store.kind(), member.name())
+            .map(item -> withFieldsOf(records, item))
+            .containsExactlyInAnyOrderElementsOf(records);
+      }
+    }
+  }
+
+  private static void assertWrittenToPoundAndKernel(
+      Testbed testbed, Member leader, JsonNode expected) {
+    for (RecordStore store : testbed.stores()) {
+      assertThat(store.read(leader))
+          .as("%s records that the leader %s wrote", store.kind(), leader.name())
+          .containsExactlyInAnyOrderElementsOf(
+              ofKind(expected, store).stream().map(store::line).toList());
+    }
+  }
+
+  /** Checks every stored generation, then replicates a new one on top of them. */
+  private static void assertDataset(Testbed testbed, Member leader, JsonNode expected)
+      throws IOException {
+    List<JsonNode> generations = list(expected.required("generations"));
+    Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
+    String newest = generations.get(generations.size() - 1).path("name").asText();
+    testbed.awaitDatasetCopies(leader, newest);
+    assertThat(TreeListing.of(testbed.dataset(leader))).isEqualTo(trees.get(newest));
+    for (Member member : testbed.cluster().members()) {
+      JsonNode status = Requests.dataset(member);
+      assertThat(status.path("generations"))
+          .as("catalogue on %s", member.name())
+          .map(generation -> withFieldsOf(generations, generation))
+          .isEqualTo(generations);
+      assertThat(status.path("aside")).as("data set aside on %s", member.name()).isEmpty();
+      assertThat(testbed.generationsOnDisk(member, trees.keySet()))
+          .as("generations on the disk of %s", member.name())
+          .isEqualTo(trees);
+    }
+
+    Files.writeString(testbed.dataset(leader).resolve("upgraded"), "written by this build");
+    String next =
+        Requests.require(leader, request("data-snapshot").put("set", Testbed.DATASET))
+            .result()
+            .path("generation")
+            .asText();
+    testbed.awaitDatasetCopies(leader, next);
+    for (Member member : testbed.cluster().members()) {
+      assertThat(testbed.generationsOnDisk(member, Set.of(next)))
+          .containsEntry(next, TreeListing.of(testbed.dataset(leader)));
+    }
+  }
+
+  /** Checks the history and the live files, then restores every version, oldest first. */
+  private static void assertFileHistory(Testbed testbed, Member leader, JsonNode expected) {
+    List<JsonNode> versions = list(expected.required("fileVersions"));
+    Map<String, SortedMap<String, String>> trees = trees(expected.required("fileTrees"));
+    JsonNode live = versions.get(0).path("number");
+    assertLiveFiles(testbed, live.asLong(), trees.get(live.asText()));
+    for (Member member : testbed.cluster().members()) {
+      assertThat(Requests.fileVersions(member))
+          .as("file history on %s", member.name())
+          .map(version -> withFieldsOf(versions, version))
+          .isEqualTo(versions);
+    }
+
+    assertThat(trees).hasSameSizeAs(versions);
+    trees.forEach(
+        (number, tree) -> {
+          ObjectNode restore =
+              request("files-restore")
+                  .put("set", Testbed.FILE_SET)
+                  .put("number", Long.valueOf(number));
+          JsonNode restored = Requests.require(leader, restore).result();
+          assertLiveFiles(testbed, restored.path("number").asLong(), tree);
+        });
+  }
+
+  private static void assertLiveFiles(Testbed testbed, long version, Map<String, String> tree) {
+    testbed.awaitFileVersion(version);
+    for (Member member : testbed.cluster().members()) {
+      assertThat(TreeListing.of(testbed.fileSet(member)))
+          .as("files of version %d on %s", version, member.name())
+          .isEqualTo(tree);
+    }
+  }
+
+  /** Drops the fields that the recorded items lack, because later releases may add fields. */
+  private static JsonNode withFieldsOf(List<JsonNode> recorded, JsonNode item) {
+    Set<String> names =
+        recorded.stream()
+            .flatMap(each -> each.properties().stream().map(Map.Entry::getKey))
+            .collect(Collectors.toSet());
+    return ((ObjectNode) item).retain(names);
+  }
+
+  private static List<JsonNode> ofKind(JsonNode records, RecordStore store) {
+    List<JsonNode> ofKind =
+        list(records).stream()
+            .filter(item -> item.path("kind").asText().equals(store.kind()))
+            .toList();
+    assertThat(ofKind).as("recorded %s records", store.kind()).isNotEmpty();
+    return ofKind;
+  }
+
+  private static List<JsonNode> list(JsonNode array) {
+    return StreamSupport.stream(array.spliterator(), false).toList();
+  }
+
+  private static Map<String, SortedMap<String, String>> trees(JsonNode listings) {
+    return JSON.convertValue(listings, new TypeReference<>() {});
+  }
+
+  /** The log of the first release also says that the farm "extra" is to be collected. */
+  private Cluster firstReleaseCluster(NetworkNamespace network, Released released)
+      throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .members("n1", "n2", "n3")

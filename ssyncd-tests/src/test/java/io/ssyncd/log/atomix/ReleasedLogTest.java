@@ -2,125 +2,175 @@ package io.ssyncd.log.atomix;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.atomix.protocols.raft.storage.RaftStorage;
-import io.atomix.protocols.raft.storage.log.RaftLog;
-import io.atomix.protocols.raft.storage.log.RaftLogReader;
-import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
-import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.buffer.HeapBuffer;
-import io.atomix.storage.journal.Indexed;
-import io.atomix.storage.journal.JournalReader;
-import io.ssyncd.log.Durability;
-import io.ssyncd.log.LogConfig;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.files.OpenSets;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.data.Writers;
+import io.ssyncd.data.cluster.ClusterData;
+import io.ssyncd.data.disk.Drivers;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.ClusterService;
 import io.ssyncd.session.Kind;
-import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.system.RecordLines;
 import io.ssyncd.system.Released;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.SessionTable;
-import java.io.DataInputStream;
+import io.ssyncd.testkit.release.Releases;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.HashSet;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The files that a release left are read to the same table, without a cluster: quick, and exact to
- * the digest. {@link io.ssyncd.system.ReleasedClusterTest} starts the members.
+ * Decodes the snapshots, logs and saved tables that each release stored, without starting daemons.
+ * The digest covers all records, the file set's versions and the dataset's catalogue. {@code
+ * ReleasedClusterTest} starts daemons on the same data.
  */
-@Tag("long")
 class ReleasedLogTest {
-  /** With this the frame of our table begins within Atomix' snapshot. */
-  private static final byte[] FRAME = {0x73, 0x73, 0x79, 0x64};
+  private static final Map<String, Released> RELEASES = new HashMap<>();
 
-  @TempDir Path dir;
-  private Released released;
+  @TempDir static Path dir;
 
-  @BeforeEach
-  void unpack() throws IOException {
-    released = Released.fdf1d37(dir);
+  @BeforeAll
+  static void unpack() throws IOException {
+    for (String release : Releases.all()) {
+      RELEASES.put(release, Released.unpack(release, dir));
+    }
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"n1", "n2", "n3"})
-  void snapshotAndLogOfAMemberMakeTheTableThatItHeld(String member) throws Exception {
-    Path directory = released.member(member).resolve("log");
-    LogFiles files =
-        new LogFiles(
-            new LogConfig(
-                member,
-                directory,
-                "bars",
-                new TreeMap<>(
-                    Map.of(member, new LogConfig.MemberAddress("10.99.0.1", 27710, false))),
-                Duration.ofSeconds(1),
-                Duration.ofMillis(200),
-                Durability.FSYNC));
-    SessionTable table = new SessionTable();
-    readSnapshot(directory.resolve("ssyncd-398.snapshot"), table);
-    assertThat(table.appliedIndex()).isPositive();
-    Set<String> digests = readLog(files.storage(AtomixTuning.defaults()), table);
+  @MethodSource("io.ssyncd.testkit.release.Releases#all")
+  void snapshotAndLogOfEachMemberYieldTheStateThatTheReleaseReported(String release)
+      throws Exception {
+    Released released = RELEASES.get(release);
+    JsonNode expected = released.expected();
+    assertThat(released.members()).hasSize(3);
+    for (Path member : released.members()) {
+      Settings settings = settings(member);
+      SessionTable table = emptyTable(settings);
+      StoredLog log = new StoredLog(settings.node().log());
 
-    // Those who were stopped later elected another leader, which is in the digest too.
-    assertThat(digests).contains(released.status().path("digest").asText());
-    assertThat(table.counts())
-        .isEqualTo(Map.of(Scope.farm("f1"), 790, Scope.table("T1"), 50, Scope.table("T2"), 1));
-  }
-
-  private static void readSnapshot(Path file, SessionTable table) throws IOException {
-    byte[] bytes = Files.readAllBytes(file);
-    int begin = 0;
-    while (ByteBuffer.wrap(bytes).getInt(begin) != ByteBuffer.wrap(FRAME).getInt()) {
-      begin++;
-    }
-    HeapBuffer from = HeapBuffer.wrap(bytes);
-    from.position(begin);
-    assertThat(SnapshotFrame.readHeader(from).hasMembers()).isTrue();
-    DataInputStream in = new DataInputStream(new SnapshotFrame.Reader(from));
-    in.skipNBytes(in.readInt());
-    table.readSnapshot(in);
-  }
-
-  /** The digest after each entry. */
-  private static Set<String> readLog(RaftStorage storage, SessionTable table) {
-    Set<String> digests = new HashSet<>();
-    try (RaftLog log = storage.openLog();
-        RaftLogReader reader = log.openReader(1, JournalReader.Mode.ALL)) {
-      while (reader.hasNext()) {
-        Indexed<RaftLogEntry> next = reader.next();
-        if (next.index() > table.appliedIndex()
-            && next.entry() instanceof CommandEntry command
-            && command.operation().id().id().equals(TableService.APPLY.id())) {
-          table.apply(next.index(), command.operation().value());
-          digests.add(table.digest());
-        }
+      log.readSnapshot(table);
+      assertThat(table.counts()).as("records in the snapshot of %s", member).isNotEmpty();
+      // Not necessarily the last digest: members that stopped later elected another leader.
+      assertThat(log.replay(table))
+          .as("digests while replaying the log of %s", member)
+          .contains(expected.required("digest").asText());
+      assertThat(counts(table)).isEqualTo(expected.required("sessions"));
+      if (!release.equals(Releases.FIRST)) {
+        assertThat(table.counts().keySet())
+            .flatMap(table::records)
+            .map(RecordLines::of)
+            .containsExactlyInAnyOrderElementsOf(RecordLines.ofItems(expected.required("records")));
       }
-      return digests;
     }
   }
 
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  void savedTableHoldsTheRecordsThatWereSaved(String release) throws IOException {
+    Released released = RELEASES.get(release);
+    assertThat(savedRecords(released))
+        .map(RecordLines::of)
+        .containsExactlyInAnyOrderElementsOf(
+            RecordLines.ofItems(released.expected().required("savedRecords")));
+  }
+
+  /**
+   * This baseline has no list of records. The reader verifies the digest that the file contains.
+   */
   @Test
-  void theSavedTableIsReadToItsEnd() throws IOException {
+  void savedTableOfTheFirstReleaseIsReadCompletely() throws IOException {
+    List<Kind> kinds =
+        savedRecords(RELEASES.get(Releases.FIRST)).stream()
+            .map(record -> record.key().kind())
+            .toList();
+    assertThat(kinds).filteredOn(Kind.HTTP::equals).hasSize(700);
+    assertThat(kinds).filteredOn(Kind.RECENT::equals).hasSize(51);
+  }
+
+  private static List<SessionRecord> savedRecords(Released released) throws IOException {
+    List<SessionRecord> records = new ArrayList<>();
     try (InputStream file = Files.newInputStream(released.savedTable())) {
       SavedTableReader reader = new SavedTableReader(file);
-      Map<Kind, Long> read = new TreeMap<>();
-      for (List<SessionRecord> some = reader.next(); !some.isEmpty(); some = reader.next()) {
-        some.forEach(record -> read.merge(record.key().scope().kind(), 1L, Long::sum));
+      for (List<SessionRecord> part = reader.next(); !part.isEmpty(); part = reader.next()) {
+        records.addAll(part);
       }
-      assertThat(read).isEqualTo(Map.of(Kind.HTTP, 700L, Kind.RECENT, 51L));
+    }
+    return records;
+  }
+
+  private static Settings settings(Path dataDirectory) throws Exception {
+    return SettingsFile.parse(
+        """
+        ssyncd {
+          node = a
+          data-dir = "%s"
+          cluster.members.a.address = "127.0.0.1:7777"
+          data {}
+        }
+        """
+            .formatted(dataDirectory),
+        "test");
+  }
+
+  /** The services hold no sets on this host, so they apply entries without touching any disk. */
+  private static SessionTable emptyTable(Settings settings) {
+    ClusterService files = OpenSets.of(settings, List.of());
+    ClusterService data =
+        new ClusterData(
+            settings.data().orElseThrow(), settings.node().log(), Drivers::open, new NoWriters());
+    SessionTable table = new SessionTable(Map.of(files.code(), files, data.code(), data));
+    data.start(linkTo(table));
+    return table;
+  }
+
+  /** A link that offers only the table, from which the catalogue takes the current epoch. */
+  private static ClusterLink linkTo(SessionTable table) {
+    return (ClusterLink)
+        Proxy.newProxyInstance(
+            ClusterLink.class.getClassLoader(),
+            new Class<?>[] {ClusterLink.class},
+            (proxy, method, arguments) -> {
+              assertThat(method.getName()).as("method called without a node").isEqualTo("table");
+              return table;
+            });
+  }
+
+  /** The record counts in the format of {@code status}. */
+  private static JsonNode counts(SessionTable table) {
+    ObjectNode counts = JsonNodeFactory.instance.objectNode();
+    table
+        .counts()
+        .forEach(
+            (scope, count) ->
+                counts.withObjectProperty(scope.kind().word()).put(scope.name(), count));
+    return counts;
+  }
+
+  private static final class NoWriters implements Writers {
+    @Override
+    public boolean stopped() {
+      return true;
+    }
+
+    @Override
+    public void live(String set) {
+      throw new AssertionError("dataset " + set + " went live without a running node");
     }
   }
 }

@@ -1,0 +1,83 @@
+package io.ssyncd.system;
+
+import static java.util.stream.Collectors.joining;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.testkit.release.RecordStore;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Formats decoded records and items of {@code ssyncdctl show} as the same lines, so that they can
+ * be compared. A session's service and backend are left out, because {@code show} translates them
+ * with the member's pound.cfg.
+ */
+public final class RecordLines {
+  private RecordLines() {}
+
+  /** The lines of a JSON array of items. */
+  public static List<String> ofItems(JsonNode items) {
+    List<String> lines = new ArrayList<>();
+    items.forEach(item -> lines.add(ofItem(item)));
+    return lines;
+  }
+
+  private static String ofItem(JsonNode item) {
+    return switch (item.path("kind").asText()) {
+      case "http" -> fields(item, "kind", "scope", "key", "address", "lastAccessMs");
+      case "recent" ->
+          line(
+              fields(item, "kind", "scope"),
+              RecordStore.canonicalAddress(item.path("address").asText()),
+              fields(item, "ttl"),
+              item.path("stampsMs").toString().replace(",", ", "));
+      case "nft" -> fields(item, "kind", "scope", "key", "data", "usedMs", "lifeMs");
+      default -> throw new IllegalArgumentException("unknown kind: " + item);
+    };
+  }
+
+  /** The line of a record. */
+  public static String of(SessionRecord record) {
+    String scope = line(record.key().kind().word(), record.key().scopeName());
+    if (record instanceof HttpSession session) {
+      return line(
+          scope, session.key().key().latin1(), session.address().latin1(), session.lastAccessMs());
+    }
+    if (record instanceof RecentEntry entry) {
+      return line(
+          scope, address(entry.key().address()), entry.ttl(), Arrays.toString(entry.stampsMs()));
+    }
+    NftEntry element = NftEntry.of(record).orElseThrow();
+    return line(
+        scope,
+        element.keyType().text(element.key()),
+        element.dataType().text(element.data()),
+        element.usedMs(),
+        element.lifeMs());
+  }
+
+  private static String address(Bytes bytes) {
+    try {
+      return InetAddress.getByAddress(bytes.toArray()).getHostAddress();
+    } catch (UnknownHostException e) {
+      throw new IllegalArgumentException(bytes.hex() + " is not an IP address", e);
+    }
+  }
+
+  private static String fields(JsonNode item, String... names) {
+    return line(Stream.of(names).map(name -> item.required(name).asText()).toArray());
+  }
+
+  private static String line(Object... fields) {
+    return Stream.of(fields).map(String::valueOf).collect(joining(" | "));
+  }
+}
