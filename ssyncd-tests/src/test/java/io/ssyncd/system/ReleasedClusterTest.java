@@ -28,10 +28,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -77,6 +79,7 @@ class ReleasedClusterTest {
 
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void servesEverythingThatTheReleaseStored(String release) throws Exception {
     for (Feature feature : Feature.values()) {
       Optional<String> obstacle = feature.obstacle();

@@ -103,13 +103,16 @@ public final class Testbed implements AutoCloseable {
     ClusterSpec spec =
         ClusterSpec.in(directory)
             .members(MEMBERS.toArray(String[]::new))
-            .tls()
             // Leadership moves only on request. The long timeout keeps it so on a busy machine.
             .electionTimeout(Duration.ofSeconds(5))
             // A new leader must have written its Pound and kernel before it collects.
             .line("promotion.deadline = 60 s")
             .line("cluster.durability = fsync")
             .farm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
+    // File sets and datasets need TLS. Without them, the testbed covers the plain-text transport.
+    if (features.contains(Feature.FILE_SET) || features.contains(Feature.DATASET)) {
+      spec.tls();
+    }
     List<Host> hosts =
         features.contains(Feature.RECENT) || features.contains(Feature.NFT)
             ? setUpKernels(spec, features)
