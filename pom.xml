@@ -37,9 +37,10 @@
     <!-- When this version was made, whenever it is built: archives of equal sources are equal. -->
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- Tests: which tags run. `-Dssyncd.tests=all` and `=soak` are the profiles below. -->
-    <ssyncd.excludedGroups>long,soak</ssyncd.excludedGroups>
-    <ssyncd.groups/>
+    <!-- The JUnit tag expression that selects the tests. The default is the everyday tier; the profiles
+         below select the others with -Dssyncd.tests=ci, all or soak. CONTRIBUTING.md describes the tiers. -->
+    <ssyncd.shares>share-1 | share-2 | share-3 | share-4</ssyncd.shares>
+    <ssyncd.tags>!(long | soak | ${ssyncd.shares})</ssyncd.tags>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
     <!-- Test classes run in so many JVMs at once: most wait most of the time. -->
     <ssyncd.test.forks>2</ssyncd.test.forks>
@@ -99,12 +100,10 @@
     <site-plugin.version>3.21.0</site-plugin.version>
     <jdeb.version>1.15</jdeb.version>
 
-    <!-- What fails no build is looked for in the long run only: it takes half of the compiler's time. -->
+    <!-- Warnings fail no build and double the compile time, so only the tier `all` prints them. -->
     <errorprone.warnings>-XepDisableAllWarnings</errorprone.warnings>
     <!-- One argument of javac: Error Prone with what it treats as an error in all code. -->
     <errorprone.args>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.* -XepOpt:NullAway:AnnotatedPackages=io.ssyncd -Xep:FutureReturnValueIgnored:ERROR -Xep:DefaultCharset:ERROR -Xep:MissingOverride:ERROR -Xep:UnusedVariable:ERROR -Xep:UnusedMethod:ERROR -Xep:CatchAndPrintStackTrace:ERROR -Xep:Finally:ERROR -Xep:InputStreamSlowMultibyteRead:ERROR -Xep:IntLongMath:ERROR -Xep:NarrowingCompoundAssignment:ERROR -Xep:NonAtomicVolatileUpdate:ERROR -Xep:ReferenceEquality:ERROR -Xep:UnsynchronizedOverridesSynchronized:ERROR -Xep:WaitNotInLoop:ERROR -Xep:ThreadPriorityCheck:ERROR -Xep:DoNotCallSuggester:OFF -Xep:LongDoubleConversion:OFF</errorprone.args>
-    <!-- The same for test code, in the long run only; an option of no meaning otherwise. -->
-    <errorprone.tests>-XDerrorprone.tests=off</errorprone.tests>
   </properties>
 
   <dependencyManagement>
@@ -493,40 +492,8 @@
             <showWarnings>true</showWarnings>
             <compilerArgs>
               <arg>-Xlint:all,-processing,-serial,-options,-classfile</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
             </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
-          <executions>
-            <execution>
-              <id>default-compile</id>
-              <configuration>
-                <compilerArgs combine.children="append">
-                  <arg>${errorprone.args} ${errorprone.warnings} -Xep:NullAway:ERROR</arg>
-                </compilerArgs>
-              </configuration>
-            </execution>
-            <execution>
-              <id>default-testCompile</id>
-              <configuration>
-                <compilerArgs combine.children="append">
-                  <arg>${errorprone.tests}</arg>
-                </compilerArgs>
-              </configuration>
-            </execution>
-          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -537,8 +504,7 @@
             <forkCount>${ssyncd.test.forks}</forkCount>
             <!-- The same order everywhere. -->
             <runOrder>alphabetical</runOrder>
-            <groups>${ssyncd.groups}</groups>
-            <excludedGroups>${ssyncd.excludedGroups}</excludedGroups>
+            <groups>${ssyncd.tags}</groups>
             <trimStackTrace>false</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <systemPropertyVariables>
@@ -616,19 +582,75 @@
         </plugin>
       </plugins>
     </pluginManagement>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-enforcer-plugin</artifactId>
-      </plugin>
-      <plugin>
-        <groupId>com.diffplug.spotless</groupId>
-        <artifactId>spotless-maven-plugin</artifactId>
-      </plugin>
-    </plugins>
   </build>
 
   <profiles>
+    <profile>
+      <!-- Error Prone, NullAway, the format check and the dependency rules. -Dssyncd.lint.skip turns
+           them off, so that they are neither downloaded nor run. -->
+      <id>lint</id>
+      <activation>
+        <property>
+          <name>!ssyncd.lint.skip</name>
+        </property>
+      </activation>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs combine.children="append">
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+              <executions>
+                <execution>
+                  <id>default-compile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <arg>${errorprone.args} ${errorprone.warnings} -Xep:NullAway:ERROR</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+                <execution>
+                  <id>default-testCompile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <arg>${errorprone.args} ${errorprone.warnings} -Xep:NullAway:OFF</arg>
+                    </compilerArgs>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+          </plugin>
+          <plugin>
+            <groupId>com.diffplug.spotless</groupId>
+            <artifactId>spotless-maven-plugin</artifactId>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- Warnings of newer JVMs about what netty, jnr and kryo do. -->
       <id>newer-jvm</id>
@@ -640,7 +662,25 @@
       </properties>
     </profile>
     <profile>
-      <!-- Everyday tests and those tagged `long`. -->
+      <!-- The everyday tests, those tagged `long`, and the share that -Dssyncd.share names. -->
+      <id>ci-tests</id>
+      <activation>
+        <property>
+          <name>ssyncd.tests</name>
+          <value>ci</value>
+        </property>
+      </activation>
+      <properties>
+        <ssyncd.share>1</ssyncd.share>
+        <ssyncd.tags>!soak &amp; (share-${ssyncd.share} | !(${ssyncd.shares}))</ssyncd.tags>
+        <!-- Here and in `all`, a failed test runs once more. If it passes then, run-tests lists it as
+             flaky. Three flaky tests fail the module. -->
+        <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
+        <surefire.failOnFlakeCount>3</surefire.failOnFlakeCount>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Every test except those tagged `soak`. -->
       <id>all-tests</id>
       <activation>
         <property>
@@ -649,13 +689,10 @@
         </property>
       </activation>
       <properties>
-        <ssyncd.excludedGroups>soak</ssyncd.excludedGroups>
-        <!-- Half an hour of real kernels, keepalived and killed processes on a host that others use:
-             what fails once runs again, is listed as a flake, and three of them fail a module. -->
+        <ssyncd.tags>!soak</ssyncd.tags>
         <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
         <surefire.failOnFlakeCount>3</surefire.failOnFlakeCount>
         <errorprone.warnings/>
-        <errorprone.tests>${errorprone.args} -Xep:NullAway:OFF</errorprone.tests>
         <ssyncd.test.short/>
         <ssyncd.fuzz.skip>false</ssyncd.fuzz.skip>
       </properties>
@@ -671,8 +708,7 @@
       </activation>
       <properties>
         <ssyncd.test.short/>
-        <ssyncd.groups>soak</ssyncd.groups>
-        <ssyncd.excludedGroups/>
+        <ssyncd.tags>soak</ssyncd.tags>
       </properties>
     </profile>
   </profiles>

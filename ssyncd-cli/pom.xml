@@ -72,11 +72,6 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <dependency>
-      <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-testkit</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -92,28 +87,13 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <configuration>
-          <!-- Checks the annotations of the commands when they are compiled. -->
-          <annotationProcessorPaths combine.children="append">
-            <path>
-              <groupId>info.picocli</groupId>
-              <artifactId>picocli-codegen</artifactId>
-              <version>${picocli.version}</version>
-            </path>
-          </annotationProcessorPaths>
-        </configuration>
         <executions>
           <execution>
             <id>default-compile</id>
             <configuration>
-              <!-- Strings are joined by plain code: what the JVM would make up for it costs the tool's
-                   start more than all the joining. Of picocli's processor the check alone, not its
-                   files for native images. -->
+              <!-- Concatenates strings without invokedynamic, whose bootstrap slows the start of ssyncdctl. -->
               <compilerArgs combine.children="append">
                 <arg>-XDstringConcat=inline</arg>
-                <arg>-Adisable.proxy.config</arg>
-                <arg>-Adisable.reflect.config</arg>
-                <arg>-Adisable.resource.config</arg>
               </compilerArgs>
             </configuration>
           </execution>
@@ -168,121 +148,191 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>manual</id>
-            <phase>package</phase>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <configuration>
-              <executable>${java.home}/bin/java</executable>
-              <arguments>
-                <argument>-cp</argument>
-                <argument>${project.build.directory}/ssyncd/lib/*</argument>
-                <argument>io.ssyncd.manual.Manual</argument>
-                <argument>${project.build.directory}/ssyncd/share</argument>
-                <argument>${project.build.outputTimestamp}</argument>
-              </arguments>
-            </configuration>
-          </execution>
-          <execution>
-            <!-- After the distribution, whose jars it is of. -->
-            <id>class-archive</id>
-            <phase>package</phase>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <configuration>
-              <executable>sh</executable>
-              <arguments>
-                <argument>${project.build.directory}/ssyncd/lib/archive.sh</argument>
-              </arguments>
-              <environmentVariables>
-                <JAVA_HOME>${java.home}</JAVA_HOME>
-              </environmentVariables>
-            </configuration>
-          </execution>
-          <execution>
-            <!-- Two tar files, for jdeb. -->
-            <id>files-of-packages</id>
-            <phase>package</phase>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <configuration>
-              <executable>sh</executable>
-              <arguments>
-                <argument>${project.basedir}/../deploy/debian/lay-out</argument>
-                <argument>${project.build.directory}/ssyncd</argument>
-                <argument>${project.build.directory}/debian</argument>
-              </arguments>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <!-- Debian packages, without a tool of Debian. -->
-        <groupId>org.vafer</groupId>
-        <artifactId>jdeb</artifactId>
-        <configuration>
-          <attach>false</attach>
-          <changesEnabled>false</changesEnabled>
-        </configuration>
-        <executions>
-          <execution>
-            <id>ssyncd</id>
-            <phase>package</phase>
-            <goals>
-              <goal>jdeb</goal>
-            </goals>
-            <configuration>
-              <controlDir>${project.basedir}/../deploy/debian/ssyncd</controlDir>
-              <deb>${project.build.directory}/ssyncd_[[version]]_all.deb</deb>
-              <dataSet>
-                <data>
-                  <src>${project.build.directory}/debian/ssyncd.tar</src>
-                  <type>archive</type>
-                  <mapper>
-                    <type>perm</type>
-                    <uid>0</uid>
-                    <gid>0</gid>
-                    <user>root</user>
-                    <group>root</group>
-                  </mapper>
-                </data>
-              </dataSet>
-            </configuration>
-          </execution>
-          <execution>
-            <id>ssyncd-dkms</id>
-            <phase>package</phase>
-            <goals>
-              <goal>jdeb</goal>
-            </goals>
-            <configuration>
-              <controlDir>${project.basedir}/../deploy/debian/ssyncd-dkms</controlDir>
-              <deb>${project.build.directory}/ssyncd-dkms_[[version]]_all.deb</deb>
-              <dataSet>
-                <data>
-                  <src>${project.build.directory}/debian/ssyncd-dkms.tar</src>
-                  <type>archive</type>
-                  <mapper>
-                    <type>perm</type>
-                    <uid>0</uid>
-                    <gid>0</gid>
-                    <user>root</user>
-                    <group>root</group>
-                  </mapper>
-                </data>
-              </dataSet>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- A build that skips the tests does not need the test kit. -->
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.ssyncd</groupId>
+          <artifactId>ssyncd-testkit</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <!-- picocli's annotation processor checks the command definitions. Its native-image files are not needed. -->
+      <id>lint</id>
+      <activation>
+        <property>
+          <name>!ssyncd.lint.skip</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <annotationProcessorPaths combine.children="append">
+                <path>
+                  <groupId>info.picocli</groupId>
+                  <artifactId>picocli-codegen</artifactId>
+                  <version>${picocli.version}</version>
+                </path>
+              </annotationProcessorPaths>
+            </configuration>
+            <executions>
+              <execution>
+                <id>default-compile</id>
+                <configuration>
+                  <compilerArgs combine.children="append">
+                    <arg>-Adisable.proxy.config</arg>
+                    <arg>-Adisable.reflect.config</arg>
+                    <arg>-Adisable.resource.config</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- The man pages, the class archives and the Debian packages. The distribution runs without them. -->
+      <id>packages</id>
+      <activation>
+        <property>
+          <name>!ssyncd.packages.skip</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>manual</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>${java.home}/bin/java</executable>
+                  <arguments>
+                    <argument>-cp</argument>
+                    <argument>${project.build.directory}/ssyncd/lib/*</argument>
+                    <argument>io.ssyncd.manual.Manual</argument>
+                    <argument>${project.build.directory}/ssyncd/share</argument>
+                    <argument>${project.build.outputTimestamp}</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- After the distribution, whose jars it is of. -->
+                <id>class-archive</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>sh</executable>
+                  <arguments>
+                    <argument>${project.build.directory}/ssyncd/lib/archive.sh</argument>
+                  </arguments>
+                  <environmentVariables>
+                    <JAVA_HOME>${java.home}</JAVA_HOME>
+                  </environmentVariables>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- Two tar files, for jdeb. -->
+                <id>files-of-packages</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>sh</executable>
+                  <arguments>
+                    <argument>${project.basedir}/../deploy/debian/lay-out</argument>
+                    <argument>${project.build.directory}/ssyncd</argument>
+                    <argument>${project.build.directory}/debian</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <!-- Debian packages, without a tool of Debian. -->
+            <groupId>org.vafer</groupId>
+            <artifactId>jdeb</artifactId>
+            <configuration>
+              <attach>false</attach>
+              <changesEnabled>false</changesEnabled>
+            </configuration>
+            <executions>
+              <execution>
+                <id>ssyncd</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>jdeb</goal>
+                </goals>
+                <configuration>
+                  <controlDir>${project.basedir}/../deploy/debian/ssyncd</controlDir>
+                  <deb>${project.build.directory}/ssyncd_[[version]]_all.deb</deb>
+                  <dataSet>
+                    <data>
+                      <src>${project.build.directory}/debian/ssyncd.tar</src>
+                      <type>archive</type>
+                      <mapper>
+                        <type>perm</type>
+                        <uid>0</uid>
+                        <gid>0</gid>
+                        <user>root</user>
+                        <group>root</group>
+                      </mapper>
+                    </data>
+                  </dataSet>
+                </configuration>
+              </execution>
+              <execution>
+                <id>ssyncd-dkms</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>jdeb</goal>
+                </goals>
+                <configuration>
+                  <controlDir>${project.basedir}/../deploy/debian/ssyncd-dkms</controlDir>
+                  <deb>${project.build.directory}/ssyncd-dkms_[[version]]_all.deb</deb>
+                  <dataSet>
+                    <data>
+                      <src>${project.build.directory}/debian/ssyncd-dkms.tar</src>
+                      <type>archive</type>
+                      <mapper>
+                        <type>perm</type>
+                        <uid>0</uid>
+                        <gid>0</gid>
+                        <user>root</user>
+                        <group>root</group>
+                      </mapper>
+                    </data>
+                  </dataSet>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -91,7 +91,7 @@
               <execution>
                 <id>default-test</id>
                 <configuration>
-                  <excludedGroups>soak,datasets</excludedGroups>
+                  <excludedGroups>datasets</excludedGroups>
                 </configuration>
               </execution>
               <execution>
@@ -102,7 +102,7 @@
                   <goal>test</goal>
                 </goals>
                 <configuration>
-                  <groups>datasets</groups>
+                  <groups>datasets &amp; !soak</groups>
                   <includes>**/data/Data*Test.java</includes>
                   <forkCount>2</forkCount>
                   <argLine>-Xmx${ssyncd.test.heap} ${ssyncd.test.jvm} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
