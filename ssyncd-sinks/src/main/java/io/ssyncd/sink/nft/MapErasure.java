@@ -26,8 +26,15 @@ import org.slf4j.LoggerFactory;
 
 /** Takes elements out of maps because an operator wants them gone, whoever put them there. */
 final class MapErasure {
-  /** Elements may be missing in a listing while others expire: so often it is repeated at most. */
-  private static final int LOOKS = 20;
+  /** Emptying a map fails when this many listings have shown elements to delete. */
+  private static final int MAX_DELETE_ROUNDS = 20;
+
+  /**
+   * A map counts as empty after this many consecutive listings without an element to delete. One is
+   * not enough: the kernel omits live elements from a listing during which it frees expired ones,
+   * and does not report that. Once the old elements are deleted, few are left to expire.
+   */
+  private static final int CLEAN_LISTINGS = 3;
 
   private static final Logger log = LoggerFactory.getLogger(MapErasure.class);
 
@@ -65,14 +72,19 @@ final class MapErasure {
   private int empty(MapShape map) throws IOException, InterruptedException, FencedException {
     long began = System.currentTimeMillis();
     int lost = 0;
-    for (int look = 0; look < LOOKS; look++) {
+    int cleanListings = 0;
+    int deleteRounds = 0;
+    while (deleteRounds < MAX_DELETE_ROUNDS) {
       Map<Bytes, Element> there = new HashMap<>();
       maps.list(map, each -> there.put(each.key(), each));
       there.values().removeIf(each -> each.endMs() == 0 || isNewer(map, each, began));
-      if (there.isEmpty()) {
+      if (!there.isEmpty()) {
+        lost += new ElementWriter(maps, map, Fence.NONE, there).remove(List.copyOf(there.keySet()));
+        deleteRounds++;
+        cleanListings = 0;
+      } else if (++cleanListings == CLEAN_LISTINGS) {
         return lost;
       }
-      lost += new ElementWriter(maps, map, Fence.NONE, there).remove(List.copyOf(there.keySet()));
     }
     throw new IOException("elements of before are still there after " + lost + " were deleted");
   }

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** Maps that are made up, and refuse what the kernel refuses. */
 final class MadeUpMaps implements NftMaps {
@@ -28,6 +29,9 @@ final class MadeUpMaps implements NftMaps {
   final List<Integer> writes = new ArrayList<>();
 
   int lists;
+
+  /** The elements that a listing omits, as the kernel's listings do while elements expire. */
+  Predicate<Element> omitted = element -> false;
 
   /** What happens just before a write. */
   Runnable before = () -> {};
@@ -75,7 +79,7 @@ final class MadeUpMaps implements NftMaps {
   @Override
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     lists++;
-    List.copyOf(there(map).values()).forEach(each);
+    List.copyOf(there(map).values()).stream().filter(omitted.negate()).forEach(each);
   }
 
   @Override

@@ -227,6 +227,18 @@ class NftSinkTest extends NftSinkFixture {
     assertThat(kernel.of(CLIENTS)).isEmpty();
   }
 
+  @Test
+  void clearDeletesAnElementThatSeveralListingsOmit() throws Exception {
+    kernel.of(CLIENTS).putAll(packets("10.0.0.1", 0x200, 10_000));
+    kernel.of(CLIENTS).putAll(packets("10.0.0.2", 0x200, 10_000));
+    Bytes hidden = there("10.0.0.2").key();
+    kernel.lists = 0;
+    kernel.omitted = element -> kernel.lists <= 3 && element.key().equals(hidden);
+
+    assertThat(sink.clear(Set.of())).containsExactly(entry(map(CLIENTS), 2));
+    assertThat(kernel.of(CLIENTS)).isEmpty();
+  }
+
   private ScopeReport routine(Scope... scopes) throws Exception {
     return sink.write(
             new WriteOrder(
