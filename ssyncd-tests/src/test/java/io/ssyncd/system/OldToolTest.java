@@ -2,6 +2,8 @@ package io.ssyncd.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.SessionType;
 import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlCall;
@@ -33,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class OldToolTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final String BACKEND = "10.0.0.1";
   private static final Pattern LINE =
       Pattern.compile("(\\S+ \\S+(?: \\S+)?) +req=([0-9a-f ]+) resp='(.*)' rc=0 stdout=.*");
 
@@ -49,7 +52,7 @@ class OldToolTest {
     Files.createDirectory(dir.resolve("proc"));
     ClusterSpec spec =
         ClusterSpec.in(dir)
-            .farm("f1", "1x99999999")
+            .farm(farmOfTheCapture())
             .line("recent.proc-dir = \"" + dir.resolve("proc") + "\"");
     for (String name : List.of("lb1", "lb2", "lb3")) {
       spec.lineOf(name, "control.legacy-socket = \"" + dir.resolve(name + ".old") + "\"");
@@ -63,6 +66,21 @@ class OldToolTest {
                 member.reconfigure("\"f1\" { config = \"" + member.poundConfig("f1") + "\" }", ""));
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
+  }
+
+  /**
+   * The farm must have the backend of the captured session. Otherwise a member that checks the
+   * table while it holds that session reports itself as unprepared, and leadership can move.
+   */
+  private static Farm farmOfTheCapture() {
+    Farm.Service service =
+        new Farm.Service(
+            "s0",
+            SessionType.HEADER,
+            "X-Session",
+            99_999_999,
+            List.of(Farm.Backend.of(BACKEND, 80)));
+    return new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
   }
 
   @AfterAll
@@ -125,9 +143,12 @@ class OldToolTest {
 
   private static void theSessionOfTheCapture() {
     try (OldMaster old = OldMaster.at("127.0.0.1")) {
-      old.session("f1", 0, 0, 0, "alpha", "10.0.0.1", 1795230000L);
+      old.session("f1", 0, 0, 0, "alpha", BACKEND, 1795230000L);
       leader.ctl("import", old.at()).ok();
     }
     cluster.awaitCount("http", "f1", 1);
+    cluster.awaitThat(
+        "the follower's Pound accepts the session",
+        () -> follower.ctl("write", "http").exit() == 0);
   }
 }
