@@ -1,0 +1,90 @@
+package io.ssyncd.testkit.report;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TestSummaryTest {
+  @TempDir Path checkout;
+
+  @Test
+  void listsTheTwentySlowestClassesOfAllModules() throws IOException {
+    for (int i = 1; i <= 25; i++) {
+      report(i % 2 == 0 ? "even" : "odd", "Class" + i, i, "<testcase name='t' time='0.1'/>");
+    }
+
+    String summary = TestSummary.of(checkout);
+
+    List<String> slowest = summary.lines().filter(line -> line.contains(" s  ")).toList();
+    assertThat(slowest).hasSize(20);
+    assertThat(slowest.get(0)).matches(" +25.0 s +odd +Class25");
+    assertThat(slowest.get(19)).matches(" +6.0 s +even +Class6");
+    assertThat(summary).endsWith("Tests: 25, failed: 0, flaky: 0, skipped: 0\n");
+    assertThat(summary).doesNotContain("Flaky tests", "Failed tests");
+  }
+
+  @Test
+  void separatesFlakyTestsFromFailedTests() throws IOException {
+    report(
+        "raft",
+        "A",
+        1,
+        """
+        <testcase classname='A' name='passes' time='30'/>
+        <testcase classname='A' name='isSkipped' time='0'><skipped/></testcase>
+        <testcase classname='A' name='failsOnce' time='1'>
+          <flakyFailure message='&#10;expected 2&#10;but was 1' type='AssertionError'/>
+        </testcase>
+        <testcase classname='A' name='throwsOnce' time='1'><flakyError type='Timeout'/></testcase>
+        <testcase classname='A' name='failsTwice' time='1'>
+          <failure message='first'/><rerunFailure message='second'/>
+        </testcase>
+        """);
+
+    assertThat(TestSummary.of(checkout))
+        .isEqualTo(
+            """
+
+            Slowest test classes:
+                 33.0 s  raft            A
+
+            Failed tests:
+              A#failsTwice: first
+
+            Flaky tests, which passed only on their retry. Find the cause of each:
+              A#failsOnce: expected 2
+              A#throwsOnce: Timeout
+
+            Tests: 5, failed: 1, flaky: 2, skipped: 1
+            """);
+  }
+
+  @Test
+  void namesATruncatedReportAndSummarisesTheOthers() throws IOException {
+    report("raft", "Complete", 2, "<testcase name='t' time='2'/>");
+    Path truncated = report("raft", "Truncated", 1, "");
+    Files.writeString(truncated, "<testsuite name='Trunc");
+
+    assertThat(TestSummary.of(checkout))
+        .contains("Unreadable reports", truncated.toString(), "Complete", "Tests: 1,");
+  }
+
+  @Test
+  void reportsThatNoTestsRanAfterAFailedBuild() throws IOException {
+    Files.createDirectories(checkout.resolve("raft/target"));
+
+    assertThat(TestSummary.of(checkout)).isEqualTo("\nNo tests ran.\n");
+  }
+
+  private Path report(String module, String name, int seconds, String cases) throws IOException {
+    Path reports = Files.createDirectories(checkout.resolve(module + "/target/surefire-reports"));
+    return Files.writeString(
+        reports.resolve("TEST-" + name + ".xml"),
+        "<testsuite name='" + name + "' time='" + seconds + "'>" + cases + "</testsuite>");
+  }
+}
