@@ -39,8 +39,8 @@
 
     <!-- The JUnit tag expression that selects the tests. The default is the everyday tier; the profiles
          below select the others with -Dssyncd.tests=ci, all or soak. CONTRIBUTING.md describes the tiers. -->
-    <ssyncd.shares>share-1 | share-2 | share-3 | share-4</ssyncd.shares>
-    <ssyncd.tags>!(long | soak | ${ssyncd.shares})</ssyncd.tags>
+    <ssyncd.shares>share-1 | share-2 | share-3 | share-4 | share-5 | share-6 | share-7 | share-8</ssyncd.shares>
+    <ssyncd.groups>!(long | soak | ${ssyncd.shares})</ssyncd.groups>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
     <!-- Test classes run in so many JVMs at once: most wait most of the time. -->
     <ssyncd.test.forks>2</ssyncd.test.forks>
@@ -504,7 +504,7 @@
             <forkCount>${ssyncd.test.forks}</forkCount>
             <!-- The same order everywhere. -->
             <runOrder>alphabetical</runOrder>
-            <groups>${ssyncd.tags}</groups>
+            <groups>${ssyncd.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <systemPropertyVariables>
@@ -672,7 +672,7 @@
       </activation>
       <properties>
         <ssyncd.share>1</ssyncd.share>
-        <ssyncd.tags>!soak &amp; (share-${ssyncd.share} | !(${ssyncd.shares}))</ssyncd.tags>
+        <ssyncd.groups>!soak &amp; (share-${ssyncd.share} | !(${ssyncd.shares}))</ssyncd.groups>
         <!-- Here and in `all`, a failed test runs once more. If it passes then, run-tests lists it as
              flaky. Three flaky tests fail the module. -->
         <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
@@ -689,7 +689,7 @@
         </property>
       </activation>
       <properties>
-        <ssyncd.tags>!soak</ssyncd.tags>
+        <ssyncd.groups>!soak</ssyncd.groups>
         <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
         <surefire.failOnFlakeCount>3</surefire.failOnFlakeCount>
         <errorprone.warnings/>
@@ -708,7 +708,7 @@
       </activation>
       <properties>
         <ssyncd.test.short/>
-        <ssyncd.tags>soak</ssyncd.tags>
+        <ssyncd.groups>soak</ssyncd.groups>
       </properties>
     </profile>
   </profiles>

@@ -146,7 +146,7 @@ class EntryCodecTest {
     flipEach(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
   }
 
-  @Tag("long")
+  @Tag("share-3")
   @ParameterizedTest
   @MethodSource("samples")
   void everyOtherByteIsAnEntryOrOneOfTheTwoErrors(Entry entry) {

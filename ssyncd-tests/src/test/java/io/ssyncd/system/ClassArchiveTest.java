@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The archives of classes with which the programs start: used where they fit, never missed. */
-@Tag("long")
+@Tag("share-5")
 class ClassArchiveTest {
   @TempDir Path dir;
   private Path home;

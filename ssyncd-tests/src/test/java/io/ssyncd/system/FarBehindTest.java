@@ -124,6 +124,7 @@ class FarBehindTest {
   }
 
   @Test
+  @Tag("share-7")
   void itIsKilledWhileASnapshotIsInstalledAndStartsEachTime() {
     for (int kill = 1; kill <= KILLS; kill++) {
       awaitSnapshotSince(System.currentTimeMillis());
@@ -139,6 +140,7 @@ class FarBehindTest {
   }
 
   @Test
+  @Tag("share-7")
   void theLeaderIsKilledWhileItSendsASnapshot() {
     awaitSnapshotSince(System.currentTimeMillis());
     leader.kill();

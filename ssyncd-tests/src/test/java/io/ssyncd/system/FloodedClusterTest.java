@@ -34,6 +34,7 @@ class FloodedClusterTest {
   /** Who comes from an address that is allowed is heard, and greets for ever. */
   @ParameterizedTest(name = "TLS {0}, from an allowed address {1}")
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+  @Tag("share-8")
   void aMemberThatRestartsIsBackInSync(boolean tls, boolean allowed, TestReporter reporter) {
     ClusterSpec spec = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE);
     if (tls) {

@@ -83,7 +83,7 @@ class KeepalivedTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void withTheStrictGateTheAddressComesAfterTheSessionsInTwentyRounds() throws Exception {
     strictRounds(20);

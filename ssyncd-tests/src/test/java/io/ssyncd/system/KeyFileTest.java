@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster in plain text gets a shared key while it runs, as the manual says. */
-@Tag("long")
+@Tag("share-8")
 @ExtendWith(ShowsLogsOnFailure.class)
 class KeyFileTest {
   private static final int SESSIONS = 1000;

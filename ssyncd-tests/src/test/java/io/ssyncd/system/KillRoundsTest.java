@@ -31,6 +31,8 @@ class KillRoundsTest extends UnderLoad {
   }
 
   @Test
+  @Tag("share-7")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void nothingAcknowledgedIsLostInThreeRounds() {
     rounds(3);
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Round after round the leader dies in the middle of traffic. */
-@Tag("long")
+@Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
 class LeaderRoundsTest {
   private static final int ROUNDS = 8;

@@ -6,15 +6,17 @@ import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.Member;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** As many sessions as {@code http.max-sessions} allows by default, with a heap for them. */
-@Tag("long")
+@Tag("share-8")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ManySessionsTest {
   private static final Logger log = LoggerFactory.getLogger(ManySessionsTest.class);
@@ -24,6 +26,7 @@ class ManySessionsTest {
   @TempDir Path dir;
 
   @Test
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void twoMillionSessionsFitIntoAHeapOfTwoAndAHalfGigabytes() {
     try (Cluster cluster =
         ClusterSpec.in(dir)

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * is said there to the old daemon, to systemd and to keepalived, doubles do. A command that this
  * test does not know fails it.
  */
-@Tag("long")
+@Tag("share-8")
 @TestMethodOrder(MethodOrderer.MethodName.class)
 @ExtendWith(ShowsLogsOnFailure.class)
 class MigrationTest {

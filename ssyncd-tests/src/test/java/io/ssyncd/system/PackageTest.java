@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The Debian packages, on hosts that are made of nothing. */
-@Tag("long")
+@Tag("share-5")
 @Timeout(1800)
 class PackageTest {
   private static final Logger log = LoggerFactory.getLogger(PackageTest.class);

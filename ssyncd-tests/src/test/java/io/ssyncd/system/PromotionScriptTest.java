@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The promotion script in the wild, as it stands: a pair on two hosts of their own, started as ever
  * but for the key, its master killed.
  */
-@Tag("long")
+@Tag("share-8")
 class PromotionScriptTest {
   private static final int SESSIONS = 50;
   private static final String ENTRY = "203.0.113.7";

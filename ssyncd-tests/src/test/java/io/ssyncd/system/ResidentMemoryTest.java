@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-@Tag("long")
+@Tag("share-8")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ResidentMemoryTest {
   private static final Logger log = LoggerFactory.getLogger(ResidentMemoryTest.class);

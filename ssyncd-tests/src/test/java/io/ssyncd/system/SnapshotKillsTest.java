@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * {@code kill -9} of a daemon while {@code ssyncdctl snapshot} saves or restores: a good file is
  * never replaced by a part of one, nor a table by an empty one.
  */
-@Tag("long")
+@Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SnapshotKillsTest {
   private static final Logger log = LoggerFactory.getLogger(SnapshotKillsTest.class);

@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A follower hangs for longer than the leader takes to speak to it but once a minute. */
-@Tag("long")
+@Tag("share-7")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SuspendedFollowerTest {
   private static final Logger log = LoggerFactory.getLogger(SuspendedFollowerTest.class);

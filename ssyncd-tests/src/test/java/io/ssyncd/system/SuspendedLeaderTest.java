@@ -23,7 +23,7 @@ class SuspendedLeaderTest extends UnderLoad {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-7")
   void theOldLeaderIngestsAndWritesNothingInThreeRounds() {
     rounds(3);
   }

@@ -92,6 +92,7 @@ class TakenOutTest {
   }
 
   @Test
+  @Tag("share-8")
   void bothStaySoForAMinute() throws Exception {
     unbanned(Duration.ofMinutes(1));
     closed(Duration.ofMinutes(1));

@@ -32,6 +32,7 @@ class WipedMemberTest {
   @TempDir Path dir;
 
   @Test
+  @Tag("share-8")
   void aHundredThousandSessionsAreBackInAnEmptiedMember() {
     try (Cluster cluster =
         ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.ONE_SERVICE).build()) {

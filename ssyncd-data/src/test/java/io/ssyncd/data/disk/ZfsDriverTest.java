@@ -17,8 +17,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("share-6")
 class ZfsDriverTest extends DriverContract {
   ZfsDriverTest() {
     super(Dataset.FileSystem.ZFS);

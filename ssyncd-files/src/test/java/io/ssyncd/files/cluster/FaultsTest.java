@@ -35,7 +35,7 @@ class FaultsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-3")
   void manyRounds() throws Exception {
     rounds(new Random().nextLong(), 40);
   }

@@ -85,7 +85,7 @@ class FirstStartsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-3")
   void aHundred() throws Exception {
     starts(100, 20, Drawn.seedOfThisRun());
   }

@@ -57,7 +57,7 @@ class LogBoundTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-3")
   void theFilesStayBelowTheirBoundForAWeekOfUpdates() throws Exception {
     update(20_000_000);
   }

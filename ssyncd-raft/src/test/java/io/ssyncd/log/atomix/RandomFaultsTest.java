@@ -47,13 +47,13 @@ class RandomFaultsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-3")
   void threeMembersForMinutes() throws Exception {
     run(directory, 3, steps(1500), Drawn.seedOfThisRun(), "threeMembersForMinutes");
   }
 
   @Test
-  @Tag("long")
+  @Tag("share-3")
   void fiveMembersForMinutes() throws Exception {
     run(directory, 5, steps(1500), Drawn.seedOfThisRun(), "fiveMembersForMinutes");
   }

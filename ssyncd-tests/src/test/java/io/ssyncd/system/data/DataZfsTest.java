@@ -1,8 +1,10 @@
 package io.ssyncd.system.data;
 
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 
 /** With ZFS in user space. */
+@Tag("share-6")
 class DataZfsTest extends DataStories {
   @Override
   Disk disk(Path dir) {

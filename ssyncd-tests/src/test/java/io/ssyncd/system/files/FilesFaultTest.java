@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever dies, all that answer are equal afterwards, and nothing is lost. */
-@Tag("long")
+@Tag("share-6")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesFaultTest {
   private static final int MANY = 500;

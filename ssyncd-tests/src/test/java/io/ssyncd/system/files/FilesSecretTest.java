@@ -75,6 +75,7 @@ class FilesSecretTest {
 
   /** 100 MB in pieces that leave room for heartbeats: nobody is elected meanwhile. */
   @Test
+  @Tag("share-8")
   void aNewMemberIsFilledWithoutAChangeOfLeader() throws Exception {
     assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
     try (SetCluster sets = SetCluster.start(dir)) {
