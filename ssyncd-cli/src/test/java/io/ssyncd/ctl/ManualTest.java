@@ -130,7 +130,8 @@ class ManualTest {
     try (Stream<Path> docs = Files.walk(TOP.resolve("docs"))) {
       List<Path> pages =
           new ArrayList<>(docs.filter(page -> page.toString().endsWith(".md")).toList());
-      for (String other : List.of("README.md", "CHANGELOG.md", "kmodule/README.md")) {
+      for (String other :
+          List.of("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "kmodule/README.md")) {
         pages.add(TOP.resolve(other));
       }
       return pages;
