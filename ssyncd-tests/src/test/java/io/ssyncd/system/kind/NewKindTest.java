@@ -119,8 +119,12 @@ class NewKindTest {
     Files.writeString(file(next), "alice 10.0.0.9\ncarol 10.0.0.3\n");
     cluster.awaitCount("custom", "cellar", 2);
     next.ctl("stop", "custom").ok();
-    JsonNode sources = next.status().orElseThrow().path("sources");
-    assertThat(sources).noneMatch(source -> source.path("started").asBoolean());
+    // The command returns once the stop is committed. The node closes the feed afterwards.
+    cluster.awaitThat(
+        "the feed is stopped",
+        () ->
+            next.status().orElseThrow().path("sources").findValues("started").stream()
+                .noneMatch(JsonNode::asBoolean));
     next.ctl("start", "custom").ok();
     next.ctl("clear", "custom", "cellar", "--yes").ok();
     cluster.awaitThat("its lines are gone", () -> lines(next).isEmpty());
