@@ -78,6 +78,7 @@ class KeepalivedTest {
   }
 
   @Test
+  @Tag("long")
   void withTheStrictGateTheAddressComesAfterTheSessions() throws Exception {
     strictRounds(1);
   }
