@@ -202,9 +202,11 @@ final class FollowedMap {
   }
 
   /**
-   * Whether the cluster had deleted this element, or moved its client to another backend, before
-   * the first look. That look detects such elements, but its listing can omit some (see {@link
-   * NftMaps#list}). They first appear in a later listing and must not be replicated as new.
+   * Whether the cluster had deleted this element, or held a newer record of it, before the first
+   * look. That look detects such elements, but its listing can omit some (see {@link
+   * NftMaps#list}). They first appear in a later listing and must not be replicated as new. An
+   * element that an operator adds with such an old expiry cannot be told apart from them, so it is
+   * replicated only when a packet refreshes it.
    */
   private boolean wasStaleAtFirstLook(Element element, long endMs) {
     NftEntry here = entry(element, endMs);
@@ -219,9 +221,7 @@ final class FollowedMap {
       return false;
     }
     SessionRecord held = reporter.table().get(record.key());
-    return held == null
-        ? isLeftOver(record)
-        : !record.sameTarget(held) && endMs + NOISE_MS < endMs(held, here);
+    return held == null ? isLeftOver(record) : endMs + NOISE_MS < endMs(held, here);
   }
 
   /** When a record expires. A record of a later format is assumed to live as long as ours. */

@@ -187,6 +187,14 @@ class FollowedMapTest {
   }
 
   @Test
+  void staleElementOmittedFromTheFirstListingDoesNotShortenItsRecord() {
+    hold(ONE, LIFE);
+    lookWithoutTheElement();
+
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+  }
+
+  @Test
   void staleElementOmittedFromTheFirstListingDoesNotRestoreADeletedRecord() {
     hold(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
