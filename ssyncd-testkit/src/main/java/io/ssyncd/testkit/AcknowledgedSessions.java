@@ -40,6 +40,11 @@ public final class AcknowledgedSessions implements AutoCloseable {
     return firstSeen.size();
   }
 
+  /** Returns a copy of the keys that have been acknowledged so far. */
+  public Set<String> keys() {
+    return Set.copyOf(firstSeen.keySet());
+  }
+
   /** How many begin so. */
   public long count(String prefix) {
     return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();

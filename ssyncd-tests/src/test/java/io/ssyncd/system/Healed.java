@@ -6,6 +6,7 @@ import io.ssyncd.testkit.AcknowledgedSessions;
 import io.ssyncd.testkit.Clients;
 import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.Member;
+import java.util.Set;
 
 /** What must hold once a disaster is over. */
 final class Healed {
@@ -20,6 +21,8 @@ final class Healed {
   static Member check(Cluster cluster, AcknowledgedSessions acknowledged, Clients clients) {
     clients.leave();
     Member leader = cluster.awaitLeader();
+    // A session that is acknowledged after this point may not be applied on every member yet.
+    Set<String> keys = acknowledged.keys();
     cluster.awaitEqual();
     assertThat(cluster.running()).isEqualTo(cluster.members());
     for (Member member : cluster.members()) {
@@ -27,7 +30,7 @@ final class Healed {
           .as(
               "what was acknowledged and %s has not, of %d sessions",
               member.name(), acknowledged.count())
-          .isEmpty();
+          .doesNotContainAnyElementsOf(keys);
     }
     return leader;
   }

@@ -110,10 +110,11 @@ public final class UpgradeDrill implements AutoCloseable {
   private static Set<Feature> usableFeatures(boolean fromFirstRelease) {
     Set<Feature> features = EnumSet.noneOf(Feature.class);
     for (Feature feature : Feature.values()) {
-      Optional<String> obstacle =
-          fromFirstRelease && feature != Feature.RECENT
-              ? Optional.of("the old release does not have this feature")
-              : feature.obstacle();
+      if (fromFirstRelease && feature != Feature.RECENT) {
+        System.out.println("upgrade-drill: the old release does not support " + feature);
+        continue;
+      }
+      Optional<String> obstacle = feature.obstacle();
       obstacle.ifPresentOrElse(
           reason -> System.out.println("upgrade-drill: NOT TESTED: " + feature + ": " + reason),
           () -> features.add(feature));
@@ -179,11 +180,14 @@ public final class UpgradeDrill implements AutoCloseable {
     clients.leave();
     // File sets yield the CPU to session traffic, which makes them very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.change(leader, round));
+    // The last client's session may be acknowledged after the members were equal, and followers
+    // apply it later than the leader. The next step checks it.
+    Set<String> acknowledged = sessions.keys();
     cluster.awaitEqual();
     for (Member member : cluster.members()) {
       assertThat(sessions.missingIn(member, Testbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
-          .isEmpty();
+          .doesNotContainAnyElementsOf(acknowledged);
     }
     verify(
         leader,
