@@ -46,7 +46,7 @@
     <ssyncd.test.forks>2</ssyncd.test.forks>
     <!-- JVMs of a minute: the second compiler tier and a collector with threads cost half of their time. -->
     <ssyncd.test.short>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</ssyncd.test.short>
-    <!-- Fuzz tests search for inputs that nobody thought of, in the long run only: each for so long. -->
+    <!-- The fuzz tests run only in the tier `all` and in share 5 of `ci`, each for this duration. -->
     <ssyncd.fuzz.skip>true</ssyncd.fuzz.skip>
     <ssyncd.fuzz.duration>10s</ssyncd.fuzz.duration>
     <ssyncd.test.jvm/>
