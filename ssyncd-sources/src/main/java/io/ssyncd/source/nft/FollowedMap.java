@@ -25,6 +25,9 @@ import java.util.concurrent.TimeUnit;
  * docs/decisions/clocks.md.
  */
 final class FollowedMap {
+  /** An element that this many listings after the first did not show was added later. */
+  static final int STALE_CHECK_LOOKS = 10;
+
   /** An end that moves by less does not move: the kernel counts in ticks, of up to 10 ms. */
   static final long ROUNDED_MS = 12;
 
@@ -54,6 +57,9 @@ final class FollowedMap {
 
   /** When the first look ended, in the time of records. Only valid once {@link #first} is false. */
   private long firstLookEndMs;
+
+  /** For how many more looks a new element may be one that the first listing omitted. */
+  private int staleCheckLooksLeft;
 
   /** Elements are held against what the cluster has. */
   private boolean comparing = true;
@@ -95,6 +101,9 @@ final class FollowedMap {
   synchronized void endLook() {
     if (first) {
       firstLookEndMs = now();
+      staleCheckLooksLeft = STALE_CHECK_LOOKS;
+    } else if (staleCheckLooksLeft > 0) {
+      staleCheckLooksLeft--;
     }
     first = false;
     comparing = false;
@@ -142,7 +151,7 @@ final class FollowedMap {
       known.end(index, endMs);
     }
     boolean news;
-    if (isNew && !first && wasStaleAtFirstLook(element, endMs)) {
+    if (isNew && staleCheckLooksLeft > 0 && wasStaleAtFirstLook(element, endMs)) {
       news = outdated(index);
     } else if (comparing && !known.is(index, SEEN | OUTDATED)) {
       news = differs(index, element, endMs);
@@ -205,8 +214,8 @@ final class FollowedMap {
    * Whether the cluster had deleted this element, or held a newer record of it, before the first
    * look. That look detects such elements, but its listing can omit some (see {@link
    * NftMaps#list}). They first appear in a later listing and must not be replicated as new. An
-   * element that an operator adds with such an old expiry cannot be told apart from them, so it is
-   * replicated only when a packet refreshes it.
+   * element that an operator adds with such an old expiry cannot be distinguished from them, so the
+   * check ends after {@link #STALE_CHECK_LOOKS} looks.
    */
   private boolean wasStaleAtFirstLook(Element element, long endMs) {
     NftEntry here = entry(element, endMs);

@@ -217,6 +217,17 @@ class FollowedMapTest {
   }
 
   @Test
+  void elementRestoredLongAfterTheFirstListingIsReplicated() {
+    hold(ONE, LIFE);
+    steadyMs = deleteRecord() + 1_000;
+    for (int i = 0; i <= FollowedMap.STALE_CHECK_LOOKS; i++) {
+      lookWithoutTheElement();
+    }
+
+    assertThat(look(ONE, LIFE - 30_000)).hasSize(1);
+  }
+
+  @Test
   void elementRestoredAfterItsDeletionIsReplicated() {
     steadyMs = System.currentTimeMillis() - 10_000;
     look(ONE, LIFE - 30_000);
