@@ -3,6 +3,8 @@ package io.ssyncd.node;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -40,6 +42,18 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    */
   default List<String> lacks() {
     return List.of();
+  }
+
+  /**
+   * Reports whether this member could take over each subject of the service, such as {@code dataset
+   * www}. A subject has the same name on all members. The node calls this about ten times a second
+   * on its own thread, so it must not block. By default, each entry of {@link #lacks} is
+   * unavailable.
+   */
+  default Map<String, Readiness> readiness() {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    lacks().forEach(subject -> subjects.put(subject, Readiness.unavailable("it cannot go live")));
+    return subjects;
   }
 
   /** How far a member is behind: of heirs otherwise alike the least leads. Does not block. */

@@ -90,6 +90,24 @@ public interface Endpoint extends HostRecords, AutoCloseable {
     return Optional.empty();
   }
 
+  /**
+   * Reports what only this endpoint can know about a takeover: whether its proxy runs and answers,
+   * and whether the rules, maps or tables that the replicated records need exist on this host. The
+   * node adds what it knows itself: the backlog of the sink, failed writes and refused records.
+   *
+   * <p>The node calls this about ten times a second on its own thread, as a leader and as a
+   * follower. It must not block or iterate over the records, and it must reflect a change on the
+   * host within about two seconds.
+   *
+   * @param table the replicated records
+   * @return empty if the endpoint does not report readiness. The node then judges a proxy by its
+   *     connection, {@link SessionSource#isDeaf} and {@link #unprepared}, and regards any other
+   *     kind as ready.
+   */
+  default Optional<Readiness> readiness(TableView table) {
+    return Optional.empty();
+  }
+
   /** Looks over what the cluster holds, for {@link #unprepared}; now and then. Never blocks. */
   default void compare(TableView table) {}
 
