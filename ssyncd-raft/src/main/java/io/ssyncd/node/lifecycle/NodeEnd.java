@@ -90,7 +90,7 @@ public final class NodeEnd {
         .track()
         .execute(
             () -> {
-              parts.announcer.close();
+              parts.track.close();
               told.complete(null);
             });
     if (!await(told, LEAVE)) {

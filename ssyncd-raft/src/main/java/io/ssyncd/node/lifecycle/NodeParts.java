@@ -49,8 +49,9 @@ import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.status.Announcer;
 import io.ssyncd.node.status.Changes;
 import io.ssyncd.node.status.LeaderChanges;
-import io.ssyncd.node.status.Readiness;
 import io.ssyncd.node.status.StatusView;
+import io.ssyncd.node.status.TrackPolicy;
+import io.ssyncd.node.status.TrackUpdater;
 import io.ssyncd.node.vip.Traffic;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
@@ -84,6 +85,7 @@ public final class NodeParts {
   final Traffic traffic;
   final UnwrittenRecords unwritten;
   final Announcer announcer;
+  final TrackUpdater track;
   final Members members;
   final UpgradeGate gate;
   final ClusterServices services;
@@ -219,24 +221,33 @@ public final class NodeParts {
             traffic::vip,
             new ClusterContents(table, freshness, clears::isReady));
     this.unwritten = new UnwrittenRecords(config, table, feeds);
-    this.announcer =
-        new Announcer(
+    this.track =
+        new TrackUpdater(
             config,
+            outOfService,
             raft,
             threads.track(),
             promotion::view,
             feeds,
             traffic,
-            digests,
             members,
+            recovery::hasUncommittedChanges,
+            transfers,
+            table,
+            unwritten);
+    this.announcer =
+        new Announcer(
+            raft,
+            promotion::view,
+            feeds,
+            traffic,
+            digests,
             gate,
             services,
             recovery::hasUncommittedChanges,
-            transfers,
             outOfService,
             purgedFiles,
-            table,
-            unwritten);
+            track::value);
     this.changes =
         new Changes(
             raft,
@@ -274,7 +285,7 @@ public final class NodeParts {
                 transfers::deafWarning,
                 followerTraffic::warning,
                 followerWrites::warning,
-                announcer::warning,
+                track::warning,
                 unwritten::warning,
                 snapshots::warning,
                 clears::warning,
@@ -315,7 +326,7 @@ public final class NodeParts {
   }
 
   private void lastKnownWritten() {
-    announcer.lastKnownWritten();
+    track.lastKnownWritten();
   }
 
   /** What followers wrote has other ages than it seemed. */
@@ -333,10 +344,10 @@ public final class NodeParts {
   }
 
   private NodeStatus.AddressStatus address() {
-    Readiness.Told track = announcer.track();
+    TrackPolicy.Told told = track.track();
     return new NodeStatus.AddressStatus(
-        track == null ? null : track.value(),
-        track == null ? null : track.why(),
+        told == null ? null : told.value(),
+        told == null ? null : told.why(),
         traffic.vip().word(),
         traffic.instances(),
         vipFollower.moves(),

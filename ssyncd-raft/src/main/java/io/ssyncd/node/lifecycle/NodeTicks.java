@@ -54,7 +54,7 @@ public final class NodeTicks {
         parts.raft, parts.proposer, parts.tuning.commandMost(), parts.members, parts.table);
     parts.traffic.begin();
     parts.recovery.lookWhetherFirst();
-    parts.announcer.begin(parts.tuning.trackEvery());
+    parts.track.begin(parts.tuning.trackEvery());
     parts.threads.node().execute(parts.changes::look);
   }
 
@@ -134,7 +134,7 @@ public final class NodeTicks {
   void stateChanged() {
     parts.changes.look();
     lookAtLeader(parts.raft.status());
-    parts.announcer.updateTrack();
+    parts.track.updateTrack();
     parts.announcer.publish();
   }
 
@@ -168,7 +168,7 @@ public final class NodeTicks {
             now,
             promotion.view(),
             parts.members.isBetter(now.leader(), health),
-            parts.announcer.wrote(),
+            parts.track.wrote(),
             this::committed);
       }
     }
@@ -180,7 +180,7 @@ public final class NodeTicks {
     parts.followerWrites.tick(now, promotion.view().state());
     parts.changes.tick(now);
     lookAtLeader(now);
-    parts.announcer.updateTrack();
+    parts.track.updateTrack();
   }
 
   private void lookAtLeader(LogStatus now) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * sinks are verified. A node that has no majority is degraded once its sinks hold what it knows: it
  * can serve, and nobody can serve better. On the node's thread.
  */
-public final class Readiness {
+public final class TrackPolicy {
   private final String self;
   private final boolean witness;
   private final Duration deadline;
@@ -23,7 +23,7 @@ public final class Readiness {
   private boolean wrote;
   private @Nullable Long aloneSince;
 
-  Readiness(NodeConfig config, BooleanSupplier outOfService) {
+  TrackPolicy(NodeConfig config, BooleanSupplier outOfService) {
     this.outOfService = outOfService;
     this.self = config.name();
     this.witness = config.witness();

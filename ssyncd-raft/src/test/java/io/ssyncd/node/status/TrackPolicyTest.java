@@ -1,0 +1,146 @@
+package io.ssyncd.node.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.LoopbackCluster;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.leader.PromotionState;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TrackPolicyTest {
+  private static final long SECOND = 1_000_000_000L;
+  @TempDir Path directory;
+  private boolean outOfService;
+
+  private TrackPolicy policy(NodeConfig.Gate gate) {
+    LoopbackCluster log = new LoopbackCluster(directory, "a", "b");
+    return new TrackPolicy(
+        new NodeConfig(
+            directory,
+            log.config("a"),
+            List.of(),
+            new NodeConfig.Promotion(
+                List.of(), List.of(), Optional.empty(), Duration.ofSeconds(10), gate),
+            new NodeConfig.Limits(1, 1),
+            NodeConfig.DIGEST_EVERY,
+            List.of()),
+        () -> outOfService);
+  }
+
+  private static LogStatus log(Role role, @Nullable String leader, boolean quorum) {
+    return new LogStatus(role, leader, 1, 0, 0, quorum);
+  }
+
+  private static PromotionState.View view(
+      NodeState state, boolean leads, long elected, boolean done) {
+    return new PromotionState.View(state, Instant.EPOCH, leads, elected, done, 0);
+  }
+
+  private static int value(
+      TrackPolicy policy, PromotionState.View view, LogStatus status, long nowNanos) {
+    return policy.value(view, status, false, false, nowNanos).value();
+  }
+
+  private static final PromotionState.View FOLLOWER = view(NodeState.FOLLOWER, false, 0, false);
+
+  @Test
+  void aLeaderIsReadyWhenVerifiedAndDegradedWhenLate() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    LogStatus leading = log(Role.LEADER, "a", true);
+    assertThat(value(policy, view(NodeState.WRITING, true, 0, false), leading, SECOND))
+        .isEqualTo(-254);
+    assertThat(value(policy, view(NodeState.WRITING, true, 0, false), leading, 10 * SECOND))
+        .isEqualTo(50);
+    assertThat(value(policy, view(NodeState.VERIFIED, true, 0, true), leading, 11 * SECOND))
+        .isEqualTo(100);
+    assertThat(
+            value(
+                policy,
+                view(NodeState.VERIFIED, true, 0, true),
+                log(Role.LEADER, "a", false),
+                SECOND))
+        .isEqualTo(50);
+  }
+
+  @Test
+  void aNodeThatServedStaysDegradedWhenItsMajorityAndItsLeadershipAreGone() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    assertThat(
+            value(
+                policy,
+                view(NodeState.INGESTING, true, 0, true),
+                log(Role.LEADER, "a", true),
+                SECOND))
+        .isEqualTo(100);
+    LogStatus alone = log(Role.CANDIDATE, null, false);
+    assertThat(value(policy, FOLLOWER, alone, 2 * SECOND)).isEqualTo(50);
+    assertThat(value(policy, FOLLOWER, log(Role.FOLLOWER, "b", true), 3 * SECOND)).isEqualTo(-254);
+    assertThat(value(policy, FOLLOWER, alone, 4 * SECOND)).isEqualTo(-254);
+  }
+
+  @Test
+  void withoutAMajorityWhatWasWrittenIsGoodEnoughAndNobodyIsKeptAwayForever() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    LogStatus alone = log(Role.CANDIDATE, null, false);
+    assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
+    assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isZero();
+    policy.lastKnownWritten();
+    assertThat(value(policy, FOLLOWER, alone, 12 * SECOND)).isEqualTo(50);
+  }
+
+  @Test
+  void aLeaderWaitsForTheOneThatServedAloneUntilTheDeadline() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    LogStatus leading = log(Role.LEADER, "a", true);
+    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    assertThat(policy.value(verified, leading, false, true, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.value(verified, leading, false, false, SECOND).value()).isEqualTo(100);
+    assertThat(policy.value(verified, leading, false, true, 10 * SECOND).value()).isEqualTo(100);
+  }
+
+  @Test
+  void whoHasNothingToBringDrawsNoAddressFromWhoMayServe() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    TrackPolicy.Told ready = new TrackPolicy.Told(100, "written");
+    assertThat(policy.empty(ready, null, verified, SECOND)).isEqualTo(ready);
+    assertThat(policy.empty(ready, "b may serve", verified, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.empty(ready, "b may serve", verified, 10 * SECOND))
+        .isEqualTo(new TrackPolicy.Told(0, "the cluster holds nothing yet, and b may serve"));
+    TrackPolicy.Told alone = new TrackPolicy.Told(50, "no majority");
+    assertThat(policy.empty(alone, "b may serve", FOLLOWER, 10 * SECOND).value()).isZero();
+  }
+
+  @Test
+  void whoLacksSessionsLeavesTheAddressToABetterOneUntilTheDeadline() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    TrackPolicy.Told ready = new TrackPolicy.Told(100, "written");
+    String why = "http f1 lacks 5";
+    assertThat(policy.lacking(ready, null, true, verified, SECOND)).isEqualTo(ready);
+    assertThat(policy.lacking(ready, why, true, verified, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.lacking(ready, why, false, verified, SECOND).value()).isEqualTo(50);
+    assertThat(policy.lacking(ready, why, true, verified, 10 * SECOND))
+        .isEqualTo(new TrackPolicy.Told(50, why));
+    TrackPolicy.Told away = new TrackPolicy.Told(-254, "it starts");
+    assertThat(policy.lacking(away, why, false, verified, SECOND)).isEqualTo(away);
+  }
+
+  @Test
+  void theOneThatServedAloneKeepsTheAddressUntilItLeads() {
+    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+    LogStatus following = log(Role.FOLLOWER, "b", true);
+    assertThat(policy.value(FOLLOWER, following, true, false, SECOND).value()).isEqualTo(50);
+    assertThat(policy.value(FOLLOWER, following, false, false, SECOND).value()).isEqualTo(-254);
+  }
+}
