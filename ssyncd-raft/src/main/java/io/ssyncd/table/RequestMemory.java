@@ -1,10 +1,13 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Scope;
 import java.nio.ByteBuffer;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +22,10 @@ final class RequestMemory {
   private static final int ENCODED_BYTES = 16 + 8 + 1;
 
   private final LinkedHashMap<UUID, Remembered> requests = new LinkedHashMap<>();
+
+  /** The latest time of each target among the watermarks that the remembered requests carry. */
+  private final Map<DropWatermark.Target, Long> watermarks = new HashMap<>();
+
   private long sum;
 
   /**
@@ -39,11 +46,32 @@ final class RequestMemory {
       throw new IllegalStateException("request " + request + " took effect twice");
     }
     sum += hash(request, what);
+    DropWatermark.of(request).ifPresent(this::raise);
     if (requests.size() > MAX_REQUESTS) {
       Map.Entry<UUID, Remembered> oldest = requests.entrySet().iterator().next();
       sum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
+      if (DropWatermark.of(oldest.getKey()).isPresent()) {
+        // A member that reads a snapshot must arrive at the same watermarks.
+        watermarks.clear();
+        requests.keySet().forEach(id -> DropWatermark.of(id).ifPresent(this::raise));
+      }
     }
+  }
+
+  private void raise(DropWatermark watermark) {
+    watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
+  }
+
+  /** See {@link TableView#dropWatermarkMs}. */
+  OptionalLong watermarkMs(Scope scope) {
+    if (watermarks.isEmpty()) {
+      return OptionalLong.empty();
+    }
+    long ofScope = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), scope), -1L);
+    long ofKind = watermarks.getOrDefault(DropWatermark.Target.of(scope.kind(), null), -1L);
+    long latest = Math.max(ofScope, ofKind);
+    return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }
 
   /** The sum of the requests' hashes; the index in each accounts for their order. */

@@ -265,6 +265,11 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   @Override
+  public OptionalLong dropWatermarkMs(Scope scope) {
+    return read(s -> s.requests.watermarkMs(scope));
+  }
+
+  @Override
   public List<SessionRecord> records(Scope scope) {
     return read(
         s -> {

@@ -29,6 +29,33 @@ public interface TableView {
   }
 
   /**
+   * When an operator last cleared the scope or purged any of its records, in milliseconds since
+   * 1970; empty if there was no such command. Unlike {@link #droppedAtMs}, this is replicated and
+   * survives restarts and snapshots.
+   */
+  default OptionalLong dropWatermarkMs(Scope scope) {
+    return OptionalLong.empty();
+  }
+
+  /**
+   * Whether a record that was found on a host may be a leftover copy of one that the cluster has
+   * dropped. Such a record must not be adopted or merged until its client uses it again. That is
+   * the case if the table lacks the key, and the record was last used no later than {@link
+   * #droppedAtMs} or {@link #dropWatermarkMs}. Do not apply this check to a live event, because
+   * Pound rounds its times down to whole seconds.
+   *
+   * @param record with the key under which it would be replicated
+   */
+  default boolean isLeftover(SessionRecord record) {
+    SessionKey key = record.key();
+    long droppedMs =
+        Math.max(
+            droppedAtMs(key).orElse(Long.MIN_VALUE),
+            dropWatermarkMs(key.scope()).orElse(Long.MIN_VALUE));
+    return record.usedMs() <= droppedMs && get(key) == null;
+  }
+
+  /**
    * All records of a scope as they are, in no particular order, whatever happens to the table
    * later. The table keeps bytes, of which the list makes a record each time that it is asked for
    * one (about 0.1 us): go through it once, and keep no more of the records than is needed.

@@ -9,6 +9,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.DropWatermark;
 import io.ssyncd.table.TableListener;
 import java.io.IOException;
 import java.time.Duration;
@@ -147,7 +148,8 @@ final class Watch implements TableListener {
       return mutations.stream().flatMap(this::change).toList();
     }
     if (applied.entry() instanceof Entry.Command command
-        && command.operation() instanceof Entry.Operation.Clear clear) {
+        && command.operation() instanceof Entry.Operation.Clear clear
+        && !clear.equals(DropWatermark.NO_OP)) {
       Scope scope = clear.scope();
       return clear(clear.kind(), scope == null ? null : scope.name()).toList();
     }

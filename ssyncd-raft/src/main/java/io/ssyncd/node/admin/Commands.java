@@ -7,6 +7,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.Feeds;
+import io.ssyncd.table.DropWatermark;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.UUID;
@@ -40,7 +41,7 @@ public final class Commands {
     byte[] entry;
     try {
       check(operation);
-      entry = EntryCodec.encode(new Entry.Command(UUID.randomUUID(), operation));
+      entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -52,6 +53,14 @@ public final class Commands {
         .propose(entry, most)
         .whenComplete((committed, error) -> room.release())
         .thenAccept(Commands::require);
+  }
+
+  private static UUID requestId(Entry.Operation operation) {
+    if (operation instanceof Entry.Operation.Clear clear) {
+      DropWatermark.Target target = DropWatermark.Target.of(clear.kind(), clear.scope());
+      return new DropWatermark(target, System.currentTimeMillis()).newRequestId();
+    }
+    return UUID.randomUUID();
   }
 
   private static void require(Committed committed) {

@@ -1,6 +1,8 @@
 package io.ssyncd.node.admin;
 
 import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
@@ -10,6 +12,7 @@ import io.ssyncd.node.members.Members;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.DropWatermark;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import java.time.Duration;
@@ -18,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -87,6 +91,8 @@ public final class Purges {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
+      // First, because a purge that is repeated after a failure no longer finds the records.
+      commitWatermarks(found);
       long end = commit(found);
       log.info("purged {}, ended by entry {}", counts, end);
       return awaited(counts, end);
@@ -112,6 +118,17 @@ public final class Purges {
       }
     }
     return found;
+  }
+
+  /** Keeps the copies that remain on the hosts from being adopted again, even after a restart. */
+  private void commitWatermarks(SortedMap<Scope, List<Mutation>> found)
+      throws LogUnavailableException, InterruptedException {
+    for (Scope scope : found.keySet()) {
+      DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
+      UUID request = new DropWatermark(target, System.currentTimeMillis()).newRequestId();
+      var unused =
+          proposer.commit(EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)), STEP);
+    }
   }
 
   /** Deletes, and moves the log on into files without them; the index of the last step. */

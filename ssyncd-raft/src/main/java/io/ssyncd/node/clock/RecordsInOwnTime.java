@@ -42,6 +42,14 @@ public final class RecordsInOwnTime implements TableView {
   }
 
   @Override
+  public OptionalLong dropWatermarkMs(Scope scope) {
+    OptionalLong at = table.dropWatermarkMs(scope);
+    return at.isEmpty() || scope.kind().isProxy()
+        ? at
+        : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+  }
+
+  @Override
   public List<SessionRecord> records(Scope scope) {
     List<SessionRecord> held = table.records(scope);
     long ahead = aheadMs.getAsLong();

@@ -8,7 +8,6 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -182,10 +181,9 @@ public final class PoundSource implements SessionSource {
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
       HttpSession known = naming.known(table, key);
-      OptionalLong dropped =
-          known != null
-              ? OptionalLong.empty()
-              : naming.key(key).map(table::droppedAtMs).orElse(OptionalLong.empty());
+      HttpSession found = known == null ? link.mirror().get(key) : null;
+      boolean leftover =
+          found != null && naming.session(found).filter(table::isLeftover).isPresent();
       synchronized (lock) {
         if (!reports.reporting(run)) {
           return;
@@ -197,7 +195,7 @@ public final class PoundSource implements SessionSource {
         if (session.generation() < sinceDump) {
           session.reported(null); // nobody knows what the table has of it
         } else {
-          reports.compare(session, known, dropped);
+          reports.compare(session, known, leftover && session.session().equals(found));
         }
       }
     }

@@ -6,7 +6,6 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import java.util.Collection;
 import java.util.List;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -127,11 +126,11 @@ final class Reports {
    * table's. Where nothing is adopted, Pound's wins once it changes; so does what an operator
    * dropped from the cluster, which Pound cannot delete.
    *
-   * @param droppedMs when that was, if it was
+   * @param leftover see {@link io.ssyncd.table.TableView#isLeftover}
    */
-  void compare(Mirrored session, @Nullable HttpSession known, OptionalLong droppedMs) {
+  void compare(Mirrored session, @Nullable HttpSession known, boolean leftover) {
     HttpSession now = session.session();
-    if (known == null && droppedMs.isPresent() && now.lastAccessMs() <= droppedMs.getAsLong()) {
+    if (leftover) {
       session.passedOver(now);
     }
     boolean newer = known == null || now.lastAccessMs() > known.lastAccessMs();

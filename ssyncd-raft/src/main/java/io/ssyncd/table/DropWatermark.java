@@ -1,0 +1,78 @@
+package io.ssyncd.table;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The time of a clear or purge of one scope, or of a clear of a whole kind. It contains nothing
+ * about any key.
+ *
+ * <p>A watermark is replicated as the request ID of a command. Every release keeps recent request
+ * IDs in its snapshots and in its digest, so members that predate watermarks store them and pass
+ * them on. The ID is a UUID of version 8; all other request IDs are of version 4.
+ *
+ * <pre>
+ * atMs u48 | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32
+ * </pre>
+ *
+ * @param atMs milliseconds since 1970
+ */
+public record DropWatermark(Target target, long atMs) {
+  /**
+   * The operation of a command that only carries a watermark. It clears a farm that does not exist,
+   * so it changes no record in any release.
+   */
+  public static final Entry.Operation.Clear NO_OP =
+      new Entry.Operation.Clear(Kind.HTTP, Scope.farm("(purge watermark)"));
+
+  private static final int VERSION = 8;
+  private static final long MAX_MS = (1L << 48) - 1;
+  private static final long U32 = 0xFFFF_FFFFL;
+
+  /**
+   * What a watermark applies to.
+   *
+   * @param scopeHash an odd hash of the scope's name, or 0 for all scopes of the kind
+   */
+  public record Target(int kindCode, int scopeHash) {
+    /** One scope, or all scopes of the kind if {@code scope} is null. */
+    public static Target of(Kind kind, @Nullable Scope scope) {
+      if (scope == null) {
+        return new Target(kind.code(), 0);
+      }
+      CRC32C hash = new CRC32C();
+      hash.update(scope.name().getBytes(StandardCharsets.UTF_8));
+      return new Target(kind.code(), (int) hash.getValue() | 1);
+    }
+  }
+
+  /** Limits the time to what a request ID can hold. */
+  public DropWatermark {
+    atMs = Math.max(0, Math.min(atMs, MAX_MS));
+  }
+
+  /** A new request ID that carries this watermark. */
+  public UUID newRequestId() {
+    long random = ThreadLocalRandom.current().nextInt(1 << 30);
+    return new UUID(
+        (atMs << 16) | (VERSION << 12) | target.kindCode(),
+        Long.MIN_VALUE | (random << 32) | (target.scopeHash() & U32));
+  }
+
+  /** The watermark that a request ID carries, if any. */
+  static Optional<DropWatermark> of(UUID request) {
+    if (request.version() != VERSION) {
+      return Optional.empty();
+    }
+    long high = request.getMostSignificantBits();
+    Target target = new Target((int) (high & 0xFF), (int) request.getLeastSignificantBits());
+    return Optional.of(new DropWatermark(target, high >>> 16));
+  }
+}
