@@ -439,7 +439,11 @@ public final class SyncNode implements AutoCloseable {
    *     {@link IllegalArgumentException} if it cannot lead
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return running().transfers.to(member);
+    NodeParts now = running();
+    CompletableFuture<Void> delay = now.transferDelay.before(member);
+    return delay.isDone()
+        ? now.transfers.to(member)
+        : delay.thenCompose(over -> now.transfers.to(member));
   }
 
   /**

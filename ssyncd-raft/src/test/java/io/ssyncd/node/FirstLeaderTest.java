@@ -193,6 +193,49 @@ class FirstLeaderTest {
     cluster.awaitCounts(2);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "w"})
+  @Tag("long")
+  void anOperatorsTransferWaitsForTheFirstSessionsAndIsNotUndone(String firstElected)
+      throws Exception {
+    cluster.addresses.get("a").add(vip);
+    cluster.startAll();
+    cluster.f1("a").see(session("old client", 1));
+    cluster.log.elect(firstElected);
+    cluster.awaitState("a", NodeState.INGESTING);
+
+    cluster.node("b").transfer("b").get();
+
+    cluster.awaitCounts(1);
+    assertStaysLeader("b");
+  }
+
+  @Test
+  @Tag("long")
+  void aVipInTransitDoesNotClaimLeadershipOfAnEmptyCluster() throws Exception {
+    cluster.startAll();
+    cluster.addresses.get("a").add(vip);
+    cluster.lead("a");
+    await()
+        .during(Duration.ofSeconds(1))
+        .atMost(PATIENCE)
+        .until(() -> cluster.node("b").status().members().get(0).state() == NodeState.INGESTING);
+
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(vip);
+
+    assertStaysLeader("a");
+  }
+
+  /** A member that claims leadership does so within two election timeouts. */
+  private void assertStaysLeader(String name) {
+    await()
+        .during(Duration.ofSeconds(2))
+        .atMost(Duration.ofSeconds(10))
+        .until(() -> name.equals(cluster.node(name).status().leader()));
+    awaitTrack(name, "100");
+  }
+
   @Test
   @Tag("long")
   void aClusterThatHoldsSomethingIsLedByWhoKnowsIt() throws Exception {

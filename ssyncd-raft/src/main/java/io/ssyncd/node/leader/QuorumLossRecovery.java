@@ -12,6 +12,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.members.Members;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -64,6 +65,7 @@ public final class QuorumLossRecovery {
   private final Function<WriteRequest, CompletableFuture<WriteReport>> write;
   private final Supplier<VipWatch> vip;
   private final ClusterContents contents;
+  private final Members members;
 
   /** Whether it served before the cluster held anything; over once this node has led. */
   private boolean first;
@@ -76,8 +78,8 @@ public final class QuorumLossRecovery {
   private @Nullable Long ingestsSince;
   private @Nullable CompletableFuture<Void> merged;
   private long epoch;
-  private boolean served;
-  private boolean ledByBetter;
+  private volatile boolean served;
+  private volatile boolean ledByBetter;
   private int underWay;
   private int tries;
   private long notBefore = System.nanoTime();
@@ -99,7 +101,8 @@ public final class QuorumLossRecovery {
       Feeds feeds,
       Function<WriteRequest, CompletableFuture<WriteReport>> write,
       Supplier<VipWatch> vip,
-      ClusterContents contents) {
+      ClusterContents contents,
+      Members members) {
     this.self = config.name();
     this.least = config.log().electionTimeout().multipliedBy(ELECTIONS);
     this.linger = config.log().electionTimeout().multipliedBy(2);
@@ -113,6 +116,7 @@ public final class QuorumLossRecovery {
     this.write = write;
     this.vip = vip;
     this.contents = contents;
+    this.members = members;
   }
 
   public @Nullable Warning warning() {
@@ -159,7 +163,7 @@ public final class QuorumLossRecovery {
       lookWhetherFirst();
     }
     first &= !view.leads();
-    mayBeFirst &= view.state() != NodeState.INGESTING;
+    mayBeFirst = mayBeFirst && view.state() != NodeState.INGESTING && !leaderServes(status);
     if (first && contents.isSomething()) {
       settled("the cluster holds records already");
     }
@@ -180,6 +184,15 @@ public final class QuorumLossRecovery {
         }
       }
     }
+  }
+
+  /**
+   * Whether another member leads and receives the traffic. A VIP that arrives here later is in
+   * transit or has failed over, so this host has no clients from before the cluster existed.
+   */
+  private boolean leaderServes(LogStatus status) {
+    String leader = status.leader();
+    return leader != null && !vip.get().here() && members.state(leader) == NodeState.INGESTING;
   }
 
   private void alone(boolean wrote, long now) {

@@ -39,6 +39,7 @@ import io.ssyncd.node.leader.LeaderTermParts;
 import io.ssyncd.node.leader.LeaseKeeper;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.QuorumLossRecovery;
+import io.ssyncd.node.leader.TransferDelay;
 import io.ssyncd.node.leader.Transfers;
 import io.ssyncd.node.leader.VipLeadershipFollower;
 import io.ssyncd.node.members.Digests;
@@ -92,6 +93,7 @@ public final class NodeParts {
   public final Digests digests;
   public final Snapshots snapshots;
   public final Transfers transfers;
+  public final TransferDelay transferDelay;
   final VipLeadershipFollower vipFollower;
   final QuorumLossRecovery recovery;
   public final LeaderTermParts leaderTerms;
@@ -219,7 +221,10 @@ public final class NodeParts {
             feeds,
             writes::write,
             traffic::vip,
-            new ClusterContents(table, freshness, clears::isReady));
+            new ClusterContents(table, freshness, clears::isReady),
+            members);
+    this.transferDelay =
+        new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
     this.unwritten = new UnwrittenRecords(config, table, feeds);
     this.track =
         new TrackUpdater(

@@ -1,0 +1,75 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.members.Members;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Delays an operator's leadership transfer until a member that served without the cluster has
+ * committed its sessions. That member would otherwise take leadership back to commit them, see
+ * {@link QuorumLossRecovery}. Thread-safe.
+ */
+public final class TransferDelay {
+  /** The commit takes about three seconds, and {@code ssyncdctl switch} waits for ten in all. */
+  private static final Duration MAX_DELAY = Duration.ofSeconds(6);
+
+  private static final Duration POLL = Duration.ofMillis(50);
+
+  private final String self;
+  private final NodeLoop loop;
+  private final ReplicatedLog raft;
+  private final Members members;
+  private final BooleanSupplier hasUncommittedSessions;
+
+  /**
+   * @param hasUncommittedSessions whether this member served without the cluster; any thread
+   */
+  public TransferDelay(
+      String self,
+      NodeLoop loop,
+      ReplicatedLog raft,
+      Members members,
+      BooleanSupplier hasUncommittedSessions) {
+    this.self = self;
+    this.loop = loop;
+    this.raft = raft;
+    this.members = members;
+    this.hasUncommittedSessions = hasUncommittedSessions;
+  }
+
+  /**
+   * Completes when the transfer may begin, at the latest after {@link #MAX_DELAY}.
+   *
+   * @param target the member that is to lead, or null for any member but this one
+   */
+  public CompletableFuture<Void> before(@Nullable String target) {
+    CompletableFuture<Void> clear = new CompletableFuture<>();
+    poll(target, clear);
+    return clear.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private void poll(@Nullable String target, CompletableFuture<Void> clear) {
+    if (clear.isDone() || !raft.status().quorum() || !wouldBeUndone(target)) {
+      clear.complete(null);
+    } else {
+      var unused = loop.schedule(POLL, () -> poll(target, clear));
+    }
+  }
+
+  private boolean wouldBeUndone(@Nullable String target) {
+    if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
+      return true;
+    }
+    return target != null
+        && members.known().stream()
+            .filter(known -> known.member().reachable())
+            .filter(known -> known.notice() != null && known.notice().servedAlone())
+            .map(known -> known.member().name())
+            .anyMatch(name -> !name.equals(target) && !name.equals(self));
+  }
+}
