@@ -5,17 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Advice;
 import io.ssyncd.cli.Verdicts;
 import io.ssyncd.node.WarningCode;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** Every text for people fits 80 columns, whatever names and numbers there are. */
@@ -228,32 +222,6 @@ class LayoutsTest {
         .endsWith(
             "! two-nodes: two voters\n"
                 + "  -> on a third host: ssyncdctl member add NAME HOST:PORT --witness\n");
-  }
-
-  @Test
-  void thereIsAdviceForEveryWarningOfTheManual() throws IOException {
-    String manual = Files.readString(Path.of("..", "docs", "warnings.md"));
-    Matcher rows = Pattern.compile("(?m)^\\| `([a-z-]+)` \\|").matcher(manual);
-    int count = 0;
-    while (rows.find()) {
-      String code = rows.group(1);
-      assertThat(Advice.knows(code)).as(code).isTrue();
-      assertThat(Advice.of(code)).as(code).hasSizeLessThanOrEqualTo(75).isNotBlank();
-      count++;
-    }
-    assertThat(count).isGreaterThan(40);
-    for (WarningCode code : WarningCode.values()) {
-      assertThat(Advice.knows(code.word())).as(code.word()).isTrue();
-    }
-  }
-
-  /** The first member of a new cluster holds nothing, and its operator was told to write that. */
-  @Test
-  void whoStartsAClusterIsToldToStartTheOthers() {
-    assertThat(Advice.of("no-quorum", "a majority of the members has yet to start"))
-        .isEqualTo("start the others; it goes on by itself");
-    assertThat(Advice.of("no-quorum", "ssyncdctl write all --last-known writes what it holds"))
-        .isEqualTo(Advice.of("no-quorum"));
   }
 
   @Test

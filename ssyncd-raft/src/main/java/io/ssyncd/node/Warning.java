@@ -1,9 +1,44 @@
 package io.ssyncd.node;
 
+import java.util.Collections;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
 /**
- * Something an operator should look at.
+ * Something an operator should look at. Two warnings are equal if their codes and texts are equal;
+ * the fields only repeat facts of the text for programs.
  *
  * @param code stable, for scripts: lower-case words joined by hyphens, such as {@code two-nodes}
- * @param text for people: what is wrong and what to do
+ * @param text for people: what is wrong and what to do. Its wording may change in any release.
+ * @param fields facts for programs, sorted by name; docs/warnings.md lists them
  */
-public record Warning(String code, String text) {}
+public record Warning(String code, String text, Map<String, String> fields) {
+  /** Copies the fields. */
+  public Warning {
+    fields = fields.isEmpty() ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(fields));
+  }
+
+  /** Creates a warning without fields. */
+  public Warning(String code, String text) {
+    this(code, text, Map.of());
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof Warning that
+        && Objects.equals(code, that.code)
+        && Objects.equals(text, that.text);
+  }
+
+  @Override
+  public int hashCode() {
+    return 31 * Objects.hashCode(code) + Objects.hashCode(text);
+  }
+
+  @Override
+  public String toString() {
+    return "Warning[code=" + code + ", text=" + text + "]";
+  }
+}

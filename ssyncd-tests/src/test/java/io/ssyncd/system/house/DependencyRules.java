@@ -54,6 +54,7 @@ final class DependencyRules {
           "io.ssyncd.node",
           "io.ssyncd.node.diff",
           "io.ssyncd.node.history",
+          "io.ssyncd.node.warning",
           "io.ssyncd.node.base",
           "io.ssyncd.node.vip",
           "io.ssyncd.node.members",
@@ -66,8 +67,8 @@ final class DependencyRules {
           "io.ssyncd.node.status",
           "io.ssyncd.node.lifecycle");
 
-  /** The first of them that are for programs too. */
-  private static final int FOR_PROGRAMS = 3;
+  /** How many of the first parts other modules may use. */
+  private static final int FOR_PROGRAMS = 4;
 
   private static final int MOST_FILES = 40;
 

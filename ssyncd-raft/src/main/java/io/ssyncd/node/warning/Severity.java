@@ -1,0 +1,23 @@
+package io.ssyncd.node.warning;
+
+import java.util.Locale;
+
+/** How a warning affects the exit code of {@code status} and {@code health}. */
+public enum Severity {
+  /** The service is not affected, and neither is the exit code. */
+  NOTICE,
+  /** The exit code is at least 1. */
+  DEGRADED,
+  /** This member replicates nothing. The exit code is at least 1, and 2 without a quorum. */
+  CRITICAL;
+
+  /** Returns the name in JSON and metrics. */
+  public String word() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+
+  /** Returns whether a member with such a warning is unhealthy. */
+  public boolean degrades() {
+    return this != NOTICE;
+  }
+}

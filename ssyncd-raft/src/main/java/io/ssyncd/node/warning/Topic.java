@@ -1,0 +1,24 @@
+package io.ssyncd.node.warning;
+
+/** The sections of docs/warnings.md, in order. */
+enum Topic {
+  CLUSTER("The cluster"),
+  POUND("Pound and its configuration"),
+  WRITES("Writing and collecting records"),
+  KERNEL("Kernel tables and nftables maps"),
+  VIP("The VIP and keepalived"),
+  FILES("File sets"),
+  DATASETS("Datasets"),
+  HOST("This host"),
+  OLD_PAIR("Migration from an old pair");
+
+  private final String heading;
+
+  Topic(String heading) {
+    this.heading = heading;
+  }
+
+  String heading() {
+    return heading;
+  }
+}

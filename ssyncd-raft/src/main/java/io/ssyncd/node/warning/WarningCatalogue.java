@@ -1,0 +1,1195 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Every warning that ssyncd reports, with its severity, privacy, advice and fields. The code of an
+ * entry is its name in lower case with hyphens. Released codes are never renamed or removed.
+ *
+ * <p>To add a warning, add an entry and create its instances with {@link #with}. If its advice
+ * depends on a field, override {@link #advice}. Then regenerate docs/warnings.md:
+ *
+ * <pre>
+ * mvn -q compile -pl ssyncd-raft &amp;&amp; java -cp ssyncd-raft/target/classes \
+ *     io.ssyncd.node.warning.WarningsPage docs/warnings.md
+ * </pre>
+ *
+ * <p>Plug-ins may use codes that are not listed here. Such a warning degrades the status, and its
+ * text is private.
+ */
+@SuppressWarnings("ImmutableEnumChecker") // List.of is immutable.
+public enum WarningCatalogue {
+  NO_QUORUM(
+      Topic.CLUSTER,
+      Severity.CRITICAL,
+      Privacy.PUBLIC,
+      "The cluster has no quorum",
+      "Start the other members, or restore the network between them.",
+      "Nothing is committed, because no majority is reachable or the majority cannot keep up.",
+      "Bring members back. Meanwhile the balancer with the VIP restores sessions from its local"
+          + " replica after `promotion.deadline`. If neither `promotion.vip` nor `notify-fifo`"
+          + " identifies that balancer, run `ssyncdctl write all --last-known` on it.",
+      WarningField.LAST_KNOWN) {
+    @Override
+    public String advice(Warning warning) {
+      return "true".equals(WarningField.LAST_KNOWN.of(warning))
+          ? "Bring members back. Meanwhile run ssyncdctl write all --last-known."
+          : super.advice(warning);
+    }
+  },
+  HALTED(
+      Topic.CLUSTER,
+      Severity.CRITICAL,
+      Privacy.PRIVATE,
+      "The Raft log has halted",
+      "Restart the daemon. Its log gives the cause.",
+      "The Raft log has halted in this process. The message gives the cause.",
+      "Restart the daemon."),
+  NOT_A_MEMBER(
+      Topic.CLUSTER,
+      Severity.CRITICAL,
+      Privacy.PRIVATE,
+      "This node is not a member of its cluster",
+      "Run ssyncdctl member add on a member, or stop this daemon.",
+      "The other members do not know this node. It has not been added yet, it was removed, or its"
+          + " cluster continued under another name.",
+      "Run the command in the message, follow its steps to rejoin with an empty data directory, or"
+          + " stop this daemon."),
+  MEMBERS_DIFFER(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The configured members differ from the cluster's",
+      "Update the list of members in the configuration file.",
+      "The members in this node's configuration file differ from the cluster's membership. The"
+          + " cluster's membership applies.",
+      "Update the file. The message names the difference."),
+  NOT_READY(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A member is not ready for a failover",
+      "Wait for a backlog. Otherwise run ssyncdctl status on that member.",
+      "A failover to this member would interrupt service, move clients or wait for a backlog. There"
+          + " is one warning for each member and subject.",
+      "If the member is catching up, wait. Otherwise fix the cause that the message names;"
+          + " `ssyncdctl status` on that member gives advice.",
+      WarningField.STATE,
+      WarningField.IMPACT),
+  OUT_OF_SERVICE(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A member is out of service",
+      "When it may serve again, run there: ssyncdctl maintenance off",
+      "An operator has taken a member out of service. It still replicates, but it neither leads nor"
+          + " attracts the VIP. If no other member can lead, no member serves.",
+      "Run `ssyncdctl maintenance off` on that member when it may serve again."),
+  MEMBER_UNREACHABLE(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A member does not answer",
+      "Check that ssyncd runs on that host and that the network works.",
+      "A member does not answer.",
+      "Check the daemon on that host and the network to it."),
+  LAG(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A member lags behind the leader",
+      "Check that host's disk and load.",
+      "A member is more than 1,000 entries or 5 s behind.",
+      "Check that host's disk and load."),
+  TWO_NODES(
+      Topic.CLUSTER,
+      Severity.NOTICE,
+      Privacy.PUBLIC,
+      "The cluster has only two voters",
+      "Add a third host: ssyncdctl member add NAME HOST:PORT --witness",
+      "The cluster has two voters, so nothing is committed while either is down.",
+      "Add a witness on a third host with `ssyncdctl member add NAME HOST:PORT --witness`, then"
+          + " start it there."),
+  WITNESS_LEADS(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A witness is the leader",
+      "Bring a balancer back.",
+      "A witness is the leader, and no balancer is reachable to take over.",
+      "Bring a balancer back."),
+  DIGEST_DIFFERS(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Members hold different records",
+      "Run ssyncdctl diff A B, then restart the diverged member empty.",
+      "Members hold different tables at the same log index. The message names the members and what"
+          + " differs.",
+      "`ssyncdctl digest` compares again, and `ssyncdctl diff MEMBER MEMBER` lists the records."
+          + " Stop the member that differs from the majority, empty its data directory and start"
+          + " it. It then copies the state from the others."),
+  RESTORE_UNFINISHED(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A snapshot restore is unfinished",
+      "Wait, repeat the restore, or run ssyncdctl snapshot abandon.",
+      "A `snapshot restore` is in progress or was interrupted. The table is unchanged so far.",
+      "Wait for it, repeat the restore, or run `ssyncdctl snapshot abandon`."),
+  CLOCK_OFFSET(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A member's clock is off",
+      "Synchronise that host's clock with NTP.",
+      "A member's clock is off by more than `cluster.clock-limit` (1 s). The ages of kernel table"
+          + " entries are [corrected](decisions/clocks.md#whose-clock) by the estimated offset."
+          + " Session times are not, so sessions appear older or younger by that offset.",
+      "Synchronise that member's clock with NTP."),
+  SERVED_ALONE(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "This member served clients without a quorum",
+      "Bring members back. This member then requests leadership.",
+      "This node serves or served without a quorum, so it holds sessions that the cluster lacks."
+          + " When the quorum returns, it requests leadership to replicate them. A Pound that fails"
+          + " or restarts meanwhile is refilled.",
+      "Bring members back, and leave the VIP where it is until the warning ends."),
+  CERTIFICATE_EXPIRES(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "This member's certificate expires soon or has expired",
+      "On the CA's host: ssyncd tls member NAME --out DIR; copy the files here.",
+      "This member's certificate expires within 14 days or has expired. No member can connect once"
+          + " it has expired.",
+      "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace the two old"
+          + " files with the new ones. No restart is needed."),
+  TLS_RENEWAL_FAILED(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The new TLS files cannot be used",
+      "Fix the files of cluster.tls.",
+      "The files of `cluster.tls` changed and cannot be used. The previous certificate stays in use"
+          + " until it expires.",
+      "Fix the file that the message names."),
+  PLAIN_TEXT(
+      Topic.CLUSTER,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "Members communicate without TLS",
+      "Create certificates, or keep the members on a private network.",
+      "Members communicate without TLS, so anyone who can read the network can read sessions."
+          + " Without a shared key, any user on a member's host can also impersonate that member."
+          + " Only the log at startup and `ssyncd --check` report this.",
+      "Create certificates with `ssyncd tls init`, or use a private network and"
+          + " `cluster.key-file`."),
+  NO_KEY(
+      Topic.CLUSTER,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "The pair has no shared key",
+      "Give both daemons the same --key-file.",
+      "A pair that was started with flags and `--insecure` has no shared key, so it trusts anyone"
+          + " who can reach the port. Only the log at startup reports this.",
+      "Give both daemons `--key-file`."),
+  ALL_ADDRESSES(
+      Topic.CLUSTER,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "The master listens on all addresses",
+      "Use -a or --bind, or restart after the backup has joined.",
+      "`ssyncd -M` listens on all addresses, because its backup has not connected yet. Only the log"
+          + " at startup reports this.",
+      "Use `-a` or `--bind`. The warning also ends at the first start after the backup has"
+          + " connected."),
+  POUND_UNREACHABLE(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Pound is not reachable",
+      "Start that Pound with -s, and check http.socket-dir.",
+      "No process listens on the farm's session socket. If this happens on the leader and the VIP"
+          + " follows the leader, both move after one second to a member whose Pounds are running.",
+      "Start the farm's Pound with `-s`. Check that `http.socket-dir` contains its socket, and that"
+          + " `Name` in its `pound.cfg` is the farm's name."),
+  POUND_STALLED(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Pound does not answer",
+      "If Pound hangs, kill -9 its worker. Its monitor starts a new one.",
+      "A Pound accepted a request on its session socket and does not answer.",
+      "Check whether Pound hangs or its host is overloaded. A worker that stays hung needs `kill"
+          + " -9`."),
+  POUND_GARBAGE(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The session socket does not speak Pound's protocol",
+      "Check that the socket belongs to Zevenet's version of Pound.",
+      "The data from a farm's session socket is not Pound's protocol. The message gives the"
+          + " position.",
+      "Check that the process is Zevenet's version of Pound."),
+  POUND_PEER_REFUSED(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The session socket belongs to another user",
+      "Stop that process, or set http.user to Pound's user.",
+      "A farm's session socket belongs to another user's process, so the daemon neither reads from"
+          + " it nor writes to it.",
+      "Stop that process. If Pound does not run as root, set `http.user` to its user."),
+  POUND_SOCKET_INVALID(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The path of the session socket is not a socket",
+      "Check http.socket-dir.",
+      "The path of a farm's session socket is not a socket. The message says what it is.",
+      "Check `http.socket-dir`."),
+  POUND_SESSIONS_LIMIT(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Pound holds more sessions than the limit",
+      "Raise http.max-sessions on all members.",
+      "A Pound holds more sessions than `http.max-sessions`. The daemon does not track the excess.",
+      "Raise `http.max-sessions` on all members."),
+  POUND_DEAF(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Pound reports no sessions",
+      "Run kill -9 on the worker named above. Its monitor starts a new one.",
+      "A Pound creates sessions but reports none. This happens after a daemon that was connected to"
+          + " it was killed.",
+      "Run `kill -9` on the worker whose pid the message names. Its monitor starts a new worker at"
+          + " once, which serves 2 s later. Do not use a plain `kill`, which removes Pound's"
+          + " control socket, or `SIGHUP`, which stops Pound. A Pound without a monitor is a single"
+          + " process: restart it instead.",
+      WarningField.PID,
+      WarningField.MONITOR) {
+    @Override
+    public String advice(Warning warning) {
+      if ("false".equals(WarningField.MONITOR.of(warning))) {
+        return "Restart that Pound. It has no monitor, so kill -9 would stop it.";
+      }
+      String pid = WarningField.PID.of(warning);
+      return pid == null
+          ? super.advice(warning)
+          : "Run kill -9 " + pid + " now. Pound's monitor starts a new worker.";
+    }
+  },
+  DEAF_LEADS(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The leader's Pound reports no sessions",
+      "Follow the advice for pound-deaf.",
+      "This node is the leader, but one of its Pounds reports no sessions (`pound-deaf`)."
+          + " Leadership moves to a member with more working Pounds, if there is one.",
+      "See `pound-deaf`."),
+  MEMBER_UNPREPARED(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A member would refuse sessions after a failover",
+      "Run ssyncdctl status on that member for the cause.",
+      "A member would refuse a farm's sessions if it took over now, usually because its Pound is"
+          + " not known to have read the current `pound.cfg`. Where the VIP follows the leader"
+          + " (`promotion.track-file`), any other member takes over first. `ssyncdctl switch"
+          + " master` on that member needs `--force` while another member is better prepared.",
+      "Run `status` on that member for the cause. Restart its Pound while another member serves,"
+          + " which affects no client."),
+  CONFIGURATION_NEWER_THAN_PROCESS(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "pound.cfg changed after Pound started",
+      "Restart that Pound.",
+      "A farm's `pound.cfg` changed after its Pound started and before this daemon read it, so the"
+          + " configuration that Pound uses is unknown. Its sessions are collected by position, as"
+          + " in the first release, and none is written to it.",
+      "Restart that Pound. On a standby, do so at once, because no client is affected. Until then,"
+          + " do not reorder `pound.cfg` on any balancer: a session could be assigned to another"
+          + " service's backend with the same address."),
+  RESTART_PENDING(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Pound has not read its changed pound.cfg",
+      "Check ssyncdctl write --dry-run http, then restart that Pound.",
+      "A farm's `pound.cfg` declares different services, backends or sessions than when its Pound"
+          + " read it. The old configuration applies until Pound restarts.",
+      "Restart that Pound. `ssyncdctl write --dry-run http` lists the sessions that the new file"
+          + " would refuse."),
+  CONFIGURATION_DIFFERS(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "pound.cfg differs between members",
+      "Use the same services, sessions and backends on all members.",
+      "A farm's `pound.cfg` differs between members in settings that affect sessions: listener"
+          + " ports, services and the requests they match, session type, ID and TTL, or backends.",
+      "Make these settings equal, and restart each Pound whose file changed. Order, listener"
+          + " addresses, certificates, timeouts and logging may differ."),
+  CONFIGURATION_ERROR(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "pound.cfg cannot be parsed",
+      "Fix the file and line named above.",
+      "A farm's `pound.cfg` cannot be parsed, or belongs to another farm.",
+      "Fix the file and line that the message names."),
+  NO_CONFIGURATION(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "pound.cfg does not exist",
+      "Check the path in http.farms or http.config-pattern.",
+      "A farm's `pound.cfg` does not exist. Its sessions are collected on this host, but never"
+          + " written to Pound.",
+      "Check the path in `http.farms` or `http.config-pattern`. The file is read as soon as it"
+          + " appears."),
+  RENAMED_SERVICE(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Services have different names on this member",
+      "Use the same service names everywhere; see ssyncdctl write --dry-run http.",
+      "This host's Pound would refuse sessions although it has their backends, because its"
+          + " `pound.cfg` names their services differently. After a service was renamed on all"
+          + " members, the warning ends within the longest TTL.",
+      "Use the same service names on all members. `ssyncdctl write --dry-run http` lists the"
+          + " sessions."),
+  GLOBAL_SESSIONS(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Services outside of listeners keep sessions",
+      "Move these services into listeners.",
+      "Services outside of listeners keep sessions, and Pound does not report which service these"
+          + " belong to. They are not replicated. Neither are sessions that look the same: those on"
+          + " the first backend of the first service, if it shares its address with a backend of"
+          + " such a service. `ssyncd_sessions_untold_total` counts them.",
+      "Move these services into listeners."),
+  MAINTENANCE_UNKNOWN(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Disabled backends are not replicated",
+      "Check http.farms.FARM.poundctl.",
+      "What operators disable in a farm's Pound with `poundctl` is not replicated to the next"
+          + " balancer. Either the tool fails, or none is configured. Only `--check` and the log at"
+          + " startup report the second case.",
+      "Set `http.farms.FARM.poundctl`, or fix the failure that the message names."),
+  POUNDCTL_FAILED(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "poundctl failed",
+      "Check http.farms.FARM.poundctl. Writes are still verified.",
+      "`poundctl`, which helps to verify writes, failed, or is not run because it is"
+          + " world-writable. Writes are still verified through the session socket.",
+      "Fix the problem that the message names."),
+  FOLLOWER_TRAFFIC(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Clients reach a follower",
+      "Move the VIP, or run ssyncdctl switch master on this member.",
+      "Clients reach a follower's Pound, and their sessions are not replicated.",
+      "Move the VIP, or run `ssyncdctl switch master` on this node."),
+  NOT_KEPT_CURRENT(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A standby's Pound is not up to date",
+      "Wait after a start. Otherwise bring the VIP and the leader together.",
+      "This follower has paused writes to a Pound that it normally keeps current"
+          + " (`http.materialise`): the Pound has traffic, this host holds the VIP, or it was the"
+          + " leader a moment ago and the VIP's location is unknown. Alternatively, this daemon or"
+          + " its Pound has just started and sessions are still being written, so a failover to"
+          + " this node would wait for them.",
+      "Move the VIP or the leadership. The pause ends one minute after the last traffic or after"
+          + " this node led. After a start, wait before you take the next balancer out of"
+          + " service."),
+  SINK_FAILED(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Sessions could not be written",
+      "Check that the proxy or the rules are up. The write is retried.",
+      "A write to a Pound or to the kernel's tables failed. It is retried.",
+      "The message gives the cause. Check that Pound is running."),
+  SINK_PARTIAL(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Some sessions were not written",
+      "Run ssyncdctl write all --dry-run for the records and reasons.",
+      "Part of the last write was refused or did not verify. The warning ends when that process is"
+          + " written completely or replaced, when another member leads, or when no record in the"
+          + " cluster is as old as that write.",
+      "`ssyncdctl write all --dry-run` lists the records and reasons. Usually this host's"
+          + " `pound.cfg` or rules differ from those of the other members."),
+  PROMOTION_LATE(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The takeover is overdue",
+      "Wait, and see sink-failed if present. Written farms are served.",
+      "This node has led for longer than `promotion.deadline`, and not every Pound and table has"
+          + " been written. The message counts the missing records of each farm or kind. Those that"
+          + " are written are served.",
+      "Wait. If `sink-failed` is also reported, fix that."),
+  NOT_WRITTEN(
+      Topic.WRITES,
+      Severity.NOTICE,
+      Privacy.PUBLIC,
+      "Some records would not be written after a failover",
+      "Run ssyncdctl start or ssyncdctl clear, or check promotion.write.",
+      "The cluster holds records that this node would not write if it took over. Their farm or kind"
+          + " is stopped, is not configured on this host, or is excluded from `promotion.write`.",
+      "Run `ssyncdctl start`, `clear` the records if they are obsolete, or fix the configuration."),
+  CLEAR_FAILED(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Cleared records remain in the kernel",
+      "Repeat the clear or purge. Otherwise the records return.",
+      "Records that `clear` or `purge` removed are still in this host's kernel. The message gives"
+          + " the cause.",
+      "Repeat the command. Otherwise the records return when this node leads."),
+  TABLE_FULL(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The replicated table is full",
+      "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
+      "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` is reached. New records are"
+          + " not replicated.",
+      "Raise the limit, or find out what creates so many records."),
+  UNFIT_CHANGES(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Changes were too large for the log",
+      "This is a bug. Report it with the daemon's log.",
+      "Within the last hour, changes were lost because they did not fit into a log entry.",
+      "This is a bug. Report it with the daemon's log."),
+  FEED_REFUSED(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A farm or kind cannot be opened",
+      "Fix the cause named above. The daemon retries every 30 s.",
+      "A farm or the kernel's tables cannot be opened on this host.",
+      "Fix the cause that the message names. The daemon retries every 30 s."),
+  TOO_MANY_FEEDS(
+      Topic.WRITES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Too many feeds are started",
+      "Stop some farms: ssyncdctl stop http FARM",
+      "More than 256 feeds are started. Each farm is a feed, and so are the kernel's tables and its"
+          + " maps.",
+      "Stop some with `ssyncdctl stop http FARM`."),
+  TABLE_EMPTIED(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A kernel table was recreated empty",
+      "Find out what reloads the firewall rules so often.",
+      "A kernel table or nftables map was recreated without its entries, for example by a firewall"
+          + " reload. The entries are written back, at most every 10 s. Entries that are removed"
+          + " from an existing table are [not written"
+          + " back](decisions/kernel-tables.md#what-is-taken-out-stays-out).",
+      "Find out what reloads the rules so often."),
+  XT_RECENT_MISSING(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "This host has no xt_recent tables",
+      "Load the farm's rules, or set recent.enabled = false.",
+      "This host has no `xt_recent` tables. The module is not loaded, or no rule uses it.",
+      "Load the farm's rules, or set `recent.enabled = false`."),
+  TABLE_MISSING(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An xt_recent table is missing",
+      "Load the same rules as on the other members.",
+      "The cluster has entries for a table that no rule on this host uses, or that `recent.tables`"
+          + " excludes. The entries stay in the cluster and are not written.",
+      "Load the same rules as on the other members. If the farm no longer exists, run `ssyncdctl"
+          + " clear recent TABLE`."),
+  TABLE_LIMIT(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An xt_recent table is too small",
+      "Give xt_recent the same ip_list_tot on all members.",
+      "A table on this host holds fewer clients than the cluster has for it. The oldest are not"
+          + " written.",
+      "Give `xt_recent` the same `ip_list_tot` on all members."),
+  TABLE_UNREADABLE(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A kernel table cannot be read",
+      "Fix the cause named above. The read is retried.",
+      "A table cannot be read. The read is retried.",
+      "Fix the cause that the message names."),
+  JIFFIES_CLOCK(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The kernel's tick counter cannot be read",
+      "Let the daemon read /proc/timer_list.",
+      "The kernel's tick counter cannot be read, so the ages of entries are unknown and changes are"
+          + " not replicated.",
+      "The message gives the cause. Usually the daemon cannot read `/proc/timer_list`, which only"
+          + " root may read."),
+  RECENT_FAILURE(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An internal error stopped the reading of tables",
+      "This is a bug. Report it with the daemon's log.",
+      "An internal error prevented ssyncd from reading the tables. The read is retried.",
+      "This is a bug. Report it with the daemon's log."),
+  TABLE_HITS(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Entries have more hits than are replicated",
+      "Use a --hitcount of at most 4096.",
+      "A kernel table has entries with more than 4,096 hits. The cluster keeps the newest 4,096 of"
+          + " each. On the next leader, a rule with a larger `--hitcount` matches only after the"
+          + " client has made up the difference.",
+      "Use a `--hitcount` of at most 4,096, which matches on the next leader at once."),
+  TABLE_SLOW(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A large table is polled rarely",
+      "Split the clients among several tables, or lower ip_list_tot.",
+      "A table is so large that it is read less often than every 5 s, or an nftables map less often"
+          + " than every 5 minutes. More frequent reads would exceed its share of the CPU and of"
+          + " the kernel's lock. The message says how late changes are replicated.",
+      "Split the clients among several tables, or lower `ip_list_tot`."),
+  REMOVAL_FAILED(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Expired entries cannot be removed",
+      "Fix the cause named above. The daemon retries every 0.5 s.",
+      "Expired entries cannot be removed from a kernel table.",
+      "Fix the cause that the message names. The daemon retries every 0.5 s."),
+  CONNTRACK_FAILED(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "conntrack does not run",
+      "Check CAP_NET_ADMIN and nf_conntrack_netlink. Tables are polled.",
+      "The tool in `recent.conntrack` does not run, so new clients are only detected when the"
+          + " tables are polled.",
+      "The message gives the cause. The tool needs CAP_NET_ADMIN and the kernel's"
+          + " `nf_conntrack_netlink`."),
+  CONNTRACK_SILENT(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "conntrack reports no new clients",
+      "Run sysctl net.netfilter.nf_conntrack_events=1, or turn conntrack off.",
+      "New clients appear in the kernel's tables, but conntrack has reported none. They are"
+          + " detected by polling, about 0.2 s later.",
+      "The message gives the cause. Run `sysctl net.netfilter.nf_conntrack_events=1`. If no rule"
+          + " uses conntrack, or all packets of these clients are dropped, set `recent.conntrack ="
+          + " off`."),
+  NFT_MAP_MISSING(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An nftables map is missing",
+      "Load the farm's rules, and check nft.maps.",
+      "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
+          + " excludes. The elements stay in the cluster and are not written. Alternatively, a name"
+          + " in `nft.maps` or `nft.backends` matches no map or set.",
+      "Load the farm's rules, or correct the name. If the farm no longer exists, run `ssyncdctl"
+          + " clear nft FAMILY TABLE MAP`."),
+  NFT_TYPE_DIFFERS(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An nftables map is declared differently",
+      "Load the same rules on all members.",
+      "A map is declared differently than on the member that its elements come from, or cannot hold"
+          + " them at all: it has other types, no timeout, or intervals. The message shows both"
+          + " declarations.",
+      "Load the same rules on all members."),
+  NFT_MAP_FULL(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An nftables map is almost full",
+      "Declare that map with a larger size.",
+      "A map is 90% full. When it is full, new clients are served but get no sticky session.",
+      "Declare the map with a larger `size`."),
+  NFT_MAPS_TWICE(
+      Topic.KERNEL,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "nft.maps has a duplicate",
+      "Check whether the duplicate in nft.maps should be another map.",
+      "`nft.maps` contains the same name twice. Only the log at startup and `ssyncd --check` report"
+          + " this.",
+      "Check whether the duplicate should be another map."),
+  NFT_UNAVAILABLE(
+      Topic.KERNEL,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "nftables cannot be queried directly",
+      "Give the daemon CAP_NET_ADMIN, and run modprobe nf_tables.",
+      "The kernel's nftables cannot be queried, or only through the `nft` program, at ten times the"
+          + " cost.",
+      "The message gives the cause. The daemon needs CAP_NET_ADMIN, the kernel needs `nf_tables`,"
+          + " and Java needs a temporary directory that is not mounted `noexec`."),
+  VIP_ELSEWHERE(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The leader does not hold the VIP",
+      "If this persists, move the VIP or run ssyncdctl switch backup.",
+      "This node is the leader but does not hold the VIP, so it collects no sessions. The message"
+          + " names the holder.",
+      "Wait first, because leadership moves to the holder after `promotion.hold-down`. If the"
+          + " warning persists, move the VIP or run `ssyncdctl switch backup`. If no member holds"
+          + " the VIP, keepalived's log gives the cause."),
+  VIP_TWICE(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Several hosts hold the VIP",
+      "Check that keepalived runs on these hosts and that VRRP passes.",
+      "More than one host holds the VIP. The network is split, or keepalived was killed and left"
+          + " the address behind. The message names the hosts.",
+      "Restore VRRP traffic between them. Where keepalived was killed, start it or run `ip addr"
+          + " del`."),
+  VIP_UNKNOWN(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The location of the VIP is unknown",
+      "Set promotion.vip.",
+      "This host's addresses cannot be read. Alternatively, `promotion.vip` is not set and"
+          + " keepalived has sent no notification since the daemon started.",
+      "Set `promotion.vip`. Otherwise the warning ends with keepalived's next notification, which a"
+          + " reload alone may not trigger."),
+  VIP_REFUSED(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "keepalived refuses the VIP on a host",
+      "Check keepalived's log and Pound on that host.",
+      "keepalived would not take the VIP on a host, regardless of the track file. It is stopped, or"
+          + " something that it tracks has failed, such as its HTTP check of Pound.",
+      "Read keepalived's log on that host, and check whether its Pound hangs."),
+  VIP_FLAPS(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The VIP is flapping",
+      "Read keepalived's log for the cause.",
+      "The VIP came to this host and left it at least twice within one minute, or within ten times"
+          + " `promotion.hold-down` if that is longer. Leadership follows only a VIP that has"
+          + " stayed for `promotion.hold-down`.",
+      "Read keepalived's log for the cause."),
+  TRACK_FILE(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The track file cannot be written",
+      "Check the permissions, free space and disk of its directory.",
+      "`promotion.track-file` cannot be written, or its disk hangs. If the file holds a value that"
+          + " is too high, the daemon deletes it if possible.",
+      "Check the permissions, free space and disk of its directory."),
+  NOTIFY_FIFO(
+      Topic.VIP,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "keepalived's notify FIFO cannot be read",
+      "Check that keepalived runs and that vrrp_notify_fifo is this file.",
+      "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
+          + " from keepalived.",
+      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file."),
+  FILES_DIFFER(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A file set is configured differently on members",
+      "Give all members the same files.sets, then run ssyncdctl reload.",
+      "The members' configurations of a [set](files.md) differ in the keys that the message names,"
+          + " one member lacks the set, or two members share one directory. The leader's"
+          + " configuration decides which members hold the set. No version can be written until"
+          + " every member, including witnesses, has a `files` section.",
+      "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
+          + " `path` and `members` need a restart."),
+  FILES_UNPUBLISHED(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Local edits are not published",
+      "Run ssyncdctl files diff SET, then files write or restore --last-known.",
+      "This host's files differ from the live version. An edit is waiting for `files write`"
+          + " (`collect = by-hand`) or for a quorum, or it was refused.",
+      "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
+          + " restore SET --last-known` undoes it."),
+  FILES_ASIDE(
+      Topic.FILES,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "Conflicting local edits were set aside",
+      "Review .ssyncd/aside in that directory, then ssyncdctl files write SET.",
+      "Edits on this host lost a conflict, or were made while it was disconnected. They were set"
+          + " aside when the live version arrived. The message gives that version's number.",
+      "Review `.ssyncd/aside/VERSION` below the set's `path`, and copy what you still want into the"
+          + " live files. `ssyncdctl files write SET` on this host ends the warning."),
+  FILES_BEHIND(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A member lacks the live version of a file set",
+      "Fix the cause named above. The daemon retries.",
+      "A member does not hold the live version: its check rejects it, an owner is unknown there, or"
+          + " its disk is full. Alternatively, its service could not reload the version, or a first"
+          + " version was rolled back and no earlier one exists.",
+      "Fix the cause that the message names. The daemon retries."),
+  FILES_SHRUNK(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Most files of a set have disappeared",
+      "Check the mount. If intended, run ssyncdctl files write SET --force.",
+      "More than half of a set's files are gone on this host, its directory is missing, or another"
+          + " file system is mounted there. The change is not published.",
+      "Mount the directory. If the change is intended, run `ssyncdctl files write SET --force`."),
+  FILES_ONE_COPY(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Only one disk holds the live version",
+      "Bring another member of the set back before this disk fails.",
+      "Only one disk holds the live version.",
+      "Bring another member of the set back before that disk fails."),
+  FILES_UNWATCHED(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The kernel has no inotify watches left",
+      "Raise fs.inotify.max_user_watches. Files are polled every 10 s.",
+      "The kernel has no inotify watches left, so directories are polled every 10 s instead.",
+      "Raise `fs.inotify.max_user_watches`."),
+  FILES_SANDBOX(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The systemd unit blocks a file set",
+      "Add the directory to the unit's files.conf and restart: docs/files.md",
+      "The daemon's systemd unit prevents a set from going live on this host. The set's directory"
+          + " is read-only for the daemon, or its `check` may not create a mount namespace."
+          + " Sessions are not affected.",
+      "Install [files.conf](../deploy/systemd/files.conf) as a drop-in of the unit, list the"
+          + " directory in it, and restart the daemon."),
+  FILES_PROGRAM(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A file set's check or reload cannot be run",
+      "Install the program, or check its path. Sessions are not affected.",
+      "A set's `check` or `reload` program cannot be run, so no version of the set goes live on"
+          + " this host. The log at startup and `ssyncd --check` report this.",
+      "Install the program, or check its path and permissions."),
+  FILES_PLAIN_TEXT(
+      Topic.FILES,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "Files are replicated without TLS",
+      "Create certificates: ssyncd tls init",
+      "Files, including private keys, travel between hosts in plain text. Only the log at startup"
+          + " and `ssyncd --check` report this.",
+      "Set `cluster.tls`. `ssyncd tls init` creates certificates."),
+  DATA_NOT_STARTED(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A dataset has not been started",
+      "Make the member with the data the leader, then ssyncdctl data start SET.",
+      "A [dataset](datasets.md) is declared but has no generation yet. None of its data is copied"
+          + " or changed.",
+      "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
+          + " SET`."),
+  DATA_NOT_LIVE(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A dataset is not live on the leader",
+      "Find a copy with ssyncdctl data, and run ssyncdctl switch master there.",
+      "A set is not live on the leader. The leader's `status` gives the cause.",
+      "Bring back a member that has a copy, or run `ssyncdctl switch master` on one. `ssyncdctl"
+          + " data` lists the copies."),
+  DATA_BEHIND(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A copy of a dataset is out of date",
+      "Run ssyncdctl status on that member; check data.limit and data.port.",
+      "A copy is missing, is older than three times `data.every` plus one minute, or its member"
+          + " reports a failure. A failover to that member would lose the newer data.",
+      "Run `ssyncdctl status` on that member. Check that it can reach the leader's `data.port`, and"
+          + " that `data.limit` exceeds the write rate."),
+  DATA_AWAY(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "An absent member will soon need a full copy",
+      "Bring that member back. After data.away it may need a full copy.",
+      "The generation from which an absent member would resume expires within one day"
+          + " (`data.away`), or has expired.",
+      "Bring the member back before then, or let it pull a full copy afterwards."),
+  DATA_FULL(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The pool of a dataset is full",
+      "Free space in that pool; check data.keep and what was set aside.",
+      "The pool has no room for the incoming data, or less than `data.min-free`. Old generations"
+          + " are removed first, then no new ones are created.",
+      "Free space, for example with `ssyncdctl data drop NAME` or a lower `data.keep`. Replication"
+          + " then resumes. Deleted files remain in the newest generation: run `data snapshot SET`,"
+          + " then `data pull SET` on each other balancer."),
+  DATA_BUSY(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A dataset is still in use on the former leader",
+      "Stop the program that uses it, ideally in hooks.draining.",
+      "This member is no longer the leader, but a program still uses the set. The daemon retries.",
+      "Stop the program, which `fuser -vm` identifies. Let the `draining` [hook](failover.md#hooks)"
+          + " do so in future."),
+  DATA_FAILED(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A dataset operation failed",
+      "Fix the cause named above. The daemon retries.",
+      "An operation on this host failed. The daemon retries.",
+      "Fix the cause that the message names. `ssyncd --check` tests the programs and pools."),
+  DATA_ASIDE(
+      Topic.DATASETS,
+      Severity.NOTICE,
+      Privacy.PUBLIC,
+      "Unreplicated data was set aside",
+      "Copy what you need from it, then run ssyncdctl data drop NAME.",
+      "Data that may exist only on this host was set aside instead of being overwritten.",
+      "Copy what you need into the live set. `ssyncdctl data drop NAME` destroys the rest and ends"
+          + " the warning."),
+  DATA_NESTED(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Nested subvolumes are not replicated",
+      "Convert them to directories, or move them into sets of their own.",
+      "A btrfs set contains subvolumes, which are not replicated.",
+      "Convert them to plain directories, or move them into sets of their own."),
+  DATA_DIFFER(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Members declare different datasets",
+      "Give all members the same data.sets, and restart them one by one.",
+      "Members declare different sets.",
+      "Make `data.sets` the same on all members, including witnesses, and restart them one by"
+          + " one."),
+  DATA_PORT(
+      Topic.DATASETS,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The dataset port cannot be opened",
+      "Free that port, or change data.port. The daemon retries.",
+      "This member cannot listen on `data.port`, so no member can pull from it. The daemon"
+          + " retries.",
+      "Stop the process that uses the port, or configure another port and restart."),
+  DISK_LOW(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "The log's disk is almost full",
+      "Free space on the disk of the data directory.",
+      "The log's disk has less than twice `cluster.min-free` left. Below `cluster.min-free`, the"
+          + " node hands over leadership and stops.",
+      "Free space. The message names the directory and the amounts."),
+  DISK_FULL(
+      Topic.HOST,
+      Severity.CRITICAL,
+      Privacy.PUBLIC,
+      "The log's disk is full",
+      "Free space on the disk of the data directory. The node then starts.",
+      "The node has stopped or cannot start, because the log's disk has less than"
+          + " `cluster.min-free` left. The daemon waits, and `status` and `health` exit with 2.",
+      "Free the amount that the message names. The node then starts automatically."),
+  DATA_DIRECTORY_GONE(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The data directory was removed or replaced",
+      "Restart this daemon while the other members are in sync.",
+      "The data directory of a running node was removed or replaced.",
+      "Restart the daemon while a majority of the other members is in sync. It then copies their"
+          + " state."),
+  CONTROL_OPEN(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "The permissions of the control socket are too wide",
+      "Set control.mode = \"0660\" and use groups: docs/access.md",
+      "`control.mode` lets every user on this host operate and clear the cluster.",
+      "Set it to `0660`, and grant access through groups: see [access](access.md)."),
+  KEY_READABLE(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The permissions of the TLS key are too wide",
+      "Run chmod 600 on the key of cluster.tls.",
+      "Every user on this host can read the private key of `cluster.tls`.",
+      "Run `chmod 600` on the key."),
+  OTHERS_CAN_CHANGE(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "The permissions of a trusted file are too wide",
+      "Run the command in the message. The daemon works meanwhile.",
+      "Users or groups other than root and the daemon's own can change a file that the daemon runs"
+          + " or trusts, or a directory above it. This covers hooks, `poundctl`, `conntrack`,"
+          + " configurations, certificates, the track file and the FIFO. The daemon still works,"
+          + " but does not run a world-writable program. `ssyncd --check` also reports this.",
+      "Run the command in the message. Keep the track file and the FIFO in a directory that only"
+          + " root can write, not in `/tmp`."),
+  HOOK_FAILED(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "A hook failed",
+      "Read the hook's output in the daemon's log.",
+      "A program in `hooks` returned an error, was killed by a signal, timed out or could not be"
+          + " started. The warning lasts until the hook succeeds.",
+      "The message names the hook and the cause. The daemon's log has its output."),
+  HOOK_SKIPPED(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Hook runs were skipped",
+      "Make the hooks faster, or shorten hooks.timeout.",
+      "The oldest hook runs were skipped, because 64 were already queued.",
+      "Make the hooks faster, or shorten `hooks.timeout`."),
+  IMPORT_DISCONNECTED(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The old master is not reachable",
+      "Check that the old master runs. The daemon retries.",
+      "A running `ssyncdctl import` cannot reach the old master. It retries every 5 s, and requests"
+          + " all records again after it reconnects.",
+      "Check that the old master is running. The message gives the last error."),
+  OLD_BACKUPS(
+      Topic.OLD_PAIR,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "Old backups receive sessions in plain text",
+      "Keep them on a private network; remove legacy after the migration.",
+      "Old backups (`legacy`) receive all sessions, including their keys, in plain text. Only the"
+          + " log at startup and `ssyncd --check` report this.",
+      "Keep them on a private network, and remove `legacy` after the migration."),
+  OLD_BACKUPS_NOT_SERVED(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The port for old backups cannot be opened",
+      "Check legacy.listen. The daemon retries.",
+      "The port in `legacy.listen` cannot be opened. The daemon retries.",
+      "Fix the cause that the message names."),
+  OLD_BACKUP_IDS(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Sessions with large ids are not sent to old backups",
+      "There is no remedy: the old protocol has one byte for an id.",
+      "Sessions with an id above 255 are not sent to old backups, where the id would denote another"
+          + " service or backend.",
+      "There is no remedy, because the old protocol has one byte for an id. Old backups cannot take"
+          + " these sessions over."),
+  OLD_BACKUP_PLACES(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Sessions of unknown backends are not sent to old backups",
+      "Give this host the same pound.cfg as the other members.",
+      "Sessions of services or backends that the leader's `pound.cfg` lacks are not sent to old"
+          + " backups, which identify them by their position in that file.",
+      "Make the members' files the same, and restart that Pound. Otherwise the warning ends when"
+          + " these sessions expire."),
+  OLD_BACKUP_SERVICES(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An old backup keeps only one service of a listener",
+      "Do not move the VIP back to that backup for long.",
+      "A listener with several services was sent to an old backup, which keeps only one of them.",
+      "There is no remedy for this defect of the old daemon. Do not move the VIP back to it for"
+          + " long."),
+  LEGACY_SOCKET(
+      Topic.OLD_PAIR,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "The legacy control socket cannot be created",
+      "Stop the old daemon, and check control.legacy-socket.",
+      "`control.legacy-socket` cannot be created, because its path is in use or any user may"
+          + " replace files in its directory. The daemon retries.",
+      "Stop the old daemon. The message names what is in the way.");
+
+  private static final String PLUG_IN_ADVICE =
+      "See the manual of the plug-in or release that reports this warning.";
+
+  private static final Map<String, WarningCatalogue> BY_CODE = new HashMap<>();
+
+  static {
+    for (WarningCatalogue entry : values()) {
+      BY_CODE.put(entry.code, entry);
+    }
+  }
+
+  private final String code = name().toLowerCase(Locale.ROOT).replace('_', '-');
+  private final Topic topic;
+  private final Severity severity;
+  private final Privacy privacy;
+  private final String title;
+  private final String advice;
+  private final String meaning;
+  private final String remedy;
+  private final List<WarningField> fields;
+
+  /**
+   * Declares a warning.
+   *
+   * @param title a sentence without a full stop, which replaces a private text on the status page
+   * @param advice one line of at most 75 columns, printed below the warning
+   * @param meaning the manual's explanation, in Markdown
+   * @param remedy the manual's full advice, in Markdown
+   * @param fields its fields other than {@code member} and {@code subject}, which any warning may
+   *     have
+   */
+  WarningCatalogue(
+      Topic topic,
+      Severity severity,
+      Privacy privacy,
+      String title,
+      String advice,
+      String meaning,
+      String remedy,
+      WarningField... fields) {
+    this.topic = topic;
+    this.severity = severity;
+    this.privacy = privacy;
+    this.title = title;
+    this.advice = advice;
+    this.meaning = meaning;
+    this.remedy = remedy;
+    this.fields = List.of(fields);
+  }
+
+  /** Returns the entry of a code, or nothing for a code of a plug-in or a later release. */
+  public static Optional<WarningCatalogue> find(String code) {
+    return Optional.ofNullable(BY_CODE.get(code));
+  }
+
+  /** Returns the severity of any warning, including one of a plug-in. */
+  public static Severity severityOf(Warning warning) {
+    WarningCatalogue entry = BY_CODE.get(warning.code());
+    return entry == null ? Severity.DEGRADED : entry.severity;
+  }
+
+  /** Returns one line of advice for any warning, including one of a plug-in. */
+  public static String adviceFor(Warning warning) {
+    WarningCatalogue entry = BY_CODE.get(warning.code());
+    return entry == null ? PLUG_IN_ADVICE : entry.advice(warning);
+  }
+
+  /**
+   * Creates a warning, as in {@code LAG.with(text, WarningField.MEMBER.is(name))}.
+   *
+   * @param text the event and its effect; it must contain no client data if the entry is public
+   */
+  public Warning with(String text, WarningField.Value... values) {
+    Map<String, String> all = new HashMap<>();
+    for (WarningField.Value each : values) {
+      all.put(each.field().key(), each.value());
+    }
+    return new Warning(code, text, all);
+  }
+
+  /** Returns whether the warning has this entry's code. */
+  public boolean matches(Warning warning) {
+    return code.equals(warning.code());
+  }
+
+  /**
+   * Returns one line of advice. Any field may be absent, because 1.0.0 daemons send none. The
+   * status page shows the advice, so it must not quote a private text or field.
+   */
+  public String advice(Warning warning) {
+    return advice;
+  }
+
+  /** Returns the stable code, such as {@code two-nodes}. */
+  public String code() {
+    return code;
+  }
+
+  Topic topic() {
+    return topic;
+  }
+
+  Severity severity() {
+    return severity;
+  }
+
+  Privacy privacy() {
+    return privacy;
+  }
+
+  String title() {
+    return title;
+  }
+
+  String meaning() {
+    return meaning;
+  }
+
+  String remedy() {
+    return remedy;
+  }
+
+  List<WarningField> fields() {
+    return fields;
+  }
+}

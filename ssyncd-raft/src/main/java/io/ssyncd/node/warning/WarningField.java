@@ -1,0 +1,65 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The structured fields of warnings. Their keys are a contract with scripts. */
+public enum WarningField {
+  MEMBER("member", "The member that the warning is about."),
+  SUBJECT(
+      "subject",
+      "What is affected: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
+          + " `cluster`, or a plug-in's kind."),
+  STATE("state", "`catching-up` or `not-ready`."),
+  IMPACT("impact", "The cost of a failover: `delay`, `state-lost`, `not-replicated` or `outage`."),
+  PID("pid", "The process that holds Pound's session socket."),
+  MONITOR(
+      "monitor",
+      "`true` if a monitor process restarts Pound's worker, `false` if there is none. Absent if"
+          + " unknown."),
+  LAST_KNOWN(
+      "lastKnown",
+      "`true` if this member has a local replica that `write all --last-known` can write.");
+
+  /** A field with its value. */
+  public record Value(WarningField field, String value) {}
+
+  private final String key;
+  private final String meaning;
+
+  WarningField(String key, String meaning) {
+    this.key = key;
+    this.meaning = meaning;
+  }
+
+  /** Returns the name in {@link Warning#fields} and in JSON. */
+  public String key() {
+    return key;
+  }
+
+  String meaning() {
+    return meaning;
+  }
+
+  /** Pairs this field with a value, for {@link WarningCatalogue#with}. */
+  public Value is(Object value) {
+    return new Value(this, value.toString());
+  }
+
+  /** Returns this field's value in a warning, or null if it is absent. */
+  public @Nullable String of(Warning warning) {
+    return warning.fields().get(key);
+  }
+
+  /** Returns the warning with this field set, unless it already has a value. */
+  public Warning addTo(Warning warning, Object value) {
+    if (warning.fields().containsKey(key)) {
+      return warning;
+    }
+    Map<String, String> fields = new HashMap<>(warning.fields());
+    fields.put(key, value.toString());
+    return new Warning(warning.code(), warning.text(), fields);
+  }
+}

@@ -1,0 +1,92 @@
+package io.ssyncd.node.warning;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** Generates docs/warnings.md from the {@link WarningCatalogue}. */
+public final class WarningsPage {
+  /** Regenerates the page when run in the top directory of the repository. */
+  static final String COMMAND =
+      "mvn -q compile -pl ssyncd-raft && java -cp ssyncd-raft/target/classes"
+          + " io.ssyncd.node.warning.WarningsPage docs/warnings.md";
+
+  private static final String INTRODUCTION =
+      """
+      # Warnings
+
+      `ssyncdctl status` ends with its warnings, grouped by cause, and a line of advice for each cause. Scripts should read
+      `code`, `severity` and `fields` from [`-o json`](json.md), because the wording of a message can change in any release.
+
+      | severity | exit code of `status` and `health` |
+      |---|---|
+      | notice | Not affected. |
+      | degraded | 1, or 2 without a quorum. |
+      | critical | The same. The member replicates nothing, and the status page shows the warning in red. |
+
+      The [status page](status-page.md) has no password, so it shows only the messages that are marked public below. A private
+      message could identify a client or a security weakness, and the page replaces it with a fixed title. A plug-in's warning
+      whose code is not listed here has the severity degraded and is private.
+
+      ## Fields
+
+      All values are strings, and any field can be absent.
+
+      | field | warnings | value |
+      |---|---|---|
+      """;
+
+  private WarningsPage() {}
+
+  /** Writes the page to the file that the only argument names. */
+  public static void main(String[] args) throws IOException {
+    if (args.length != 1) {
+      throw new IllegalArgumentException("Usage: " + COMMAND);
+    }
+    Files.writeString(Path.of(args[0]), text());
+  }
+
+  static String text() {
+    StringBuilder page = new StringBuilder();
+    page.append("<!-- Generated from WarningCatalogue.java. Do not edit. To regenerate, run:\n")
+        .append(COMMAND)
+        .append("\n-->\n")
+        .append(INTRODUCTION);
+    for (WarningField field : WarningField.values()) {
+      row(page, field.key(), codesWith(field), field.meaning());
+    }
+    for (Topic topic : Topic.values()) {
+      page.append("\n## ")
+          .append(topic.heading())
+          .append("\n\n| code | severity, privacy | meaning | what to do |\n|---|---|---|---|\n");
+      for (WarningCatalogue entry : WarningCatalogue.values()) {
+        if (entry.topic() == topic) {
+          String privacy = entry.privacy().name().toLowerCase(Locale.ROOT);
+          row(
+              page,
+              "`" + entry.code() + "`",
+              entry.severity().word() + ", " + privacy,
+              entry.meaning(),
+              entry.remedy());
+        }
+      }
+    }
+    return page.toString();
+  }
+
+  private static String codesWith(WarningField field) {
+    String codes =
+        Arrays.stream(WarningCatalogue.values())
+            .filter(entry -> entry.fields().contains(field))
+            .map(entry -> "`" + entry.code() + "`")
+            .collect(Collectors.joining(", "));
+    return codes.isEmpty() ? "any" : codes;
+  }
+
+  private static void row(StringBuilder page, String... cells) {
+    page.append("| ").append(String.join(" | ", cells)).append(" |\n");
+  }
+}

@@ -1,0 +1,112 @@
+package io.ssyncd.node.warning;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WarningCode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class WarningCatalogueTest {
+  private static final Path RELEASED_CODES =
+      Path.of("src/test/resources/io/ssyncd/node/warning/codes-1.0.0.txt");
+
+  @Test
+  void theManualPageIsUpToDate() throws IOException {
+    assertThat(Files.readString(Path.of("../docs/warnings.md")))
+        .withFailMessage("docs/warnings.md is out of date. Run:%n%s", WarningsPage.COMMAND)
+        .isEqualTo(WarningsPage.text());
+  }
+
+  @Test
+  void containsEveryReleasedCode() throws IOException {
+    assertThat(Files.readAllLines(RELEASED_CODES))
+        .hasSize(107)
+        .allSatisfy(code -> assertThat(WarningCatalogue.find(code)).as(code).isPresent());
+    assertThat(WarningCode.values())
+        .allSatisfy(code -> assertThat(WarningCatalogue.find(code.word())).isPresent());
+  }
+
+  @Test
+  void releasedCodesKeepTheirExitCodes() throws IOException {
+    List<String> harmless =
+        Files.readAllLines(RELEASED_CODES).stream()
+            .filter(code -> !WarningCatalogue.severityOf(new Warning(code, "")).degrades())
+            .toList();
+
+    assertThat(harmless)
+        .containsExactlyInAnyOrder(
+            "two-nodes",
+            "control-open",
+            "files-aside",
+            "data-aside",
+            "others-can-change",
+            "not-written",
+            // The following are only logged at startup, and never reach the status.
+            "plain-text",
+            "files-plain-text",
+            "no-key",
+            "all-addresses",
+            "nft-maps-twice",
+            "old-backups");
+  }
+
+  @Test
+  void everyEntryFitsTheTerminalAndTheManual() {
+    for (WarningCatalogue entry : WarningCatalogue.values()) {
+      assertThat(entry.advice(entry.with(""))).as(entry.code()).isNotBlank().hasSizeLessThan(76);
+      assertThat(entry.title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
+      assertThat(List.of(entry.meaning(), entry.remedy()))
+          .as(entry.code())
+          .allSatisfy(text -> assertThat(text).endsWith(".").doesNotContain("|", "\n"));
+      assertThat(entry.fields()).doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);
+    }
+  }
+
+  @Test
+  void anUnknownCodeDegradesTheStatus() {
+    Warning warning = new Warning("cart-store-down", "The store does not answer.");
+
+    assertThat(WarningCatalogue.severityOf(warning)).isEqualTo(Severity.DEGRADED);
+    assertThat(WarningCatalogue.adviceFor(warning)).contains("plug-in");
+  }
+
+  @Test
+  void adviceForAMutePoundDependsOnItsFieldsAndNotOnItsText() {
+    WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
+    WarningField.Value pid = WarningField.PID.is(4711);
+
+    assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1", pid))).contains("kill -9 4711");
+    assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1"))).doesNotContain("kill -9 1");
+    assertThat(WarningCatalogue.adviceFor(deaf.with("", pid, WarningField.MONITOR.is(false))))
+        .startsWith("Restart")
+        .doesNotContain("4711");
+  }
+
+  /** The first member of a new cluster has an empty replica, which must not be written. */
+  @Test
+  void onlyAMemberWithAReplicaIsAdvisedToWriteIt() {
+    WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
+
+    assertThat(entry.advice(entry.with("--last-known", WarningField.LAST_KNOWN.is(false))))
+        .doesNotContain("--last-known");
+    assertThat(entry.advice(entry.with("", WarningField.LAST_KNOWN.is(true))))
+        .contains("ssyncdctl write all --last-known");
+  }
+
+  @Test
+  void fieldsDoNotChangeHowWarningsCompare() {
+    Warning plain = new Warning("lag", "lb2 is behind");
+    Warning detailed = WarningCatalogue.LAG.with("lb2 is behind", WarningField.MEMBER.is("lb2"));
+
+    assertThat(detailed).isEqualTo(plain).hasSameHashCodeAs(plain);
+    assertThat(detailed).hasToString("Warning[code=lag, text=lb2 is behind]");
+    assertThat(plain.fields()).isEmpty();
+    assertThat(WarningField.MEMBER.addTo(detailed, "lb1").fields())
+        .isEqualTo(Map.of("member", "lb2"));
+  }
+}
