@@ -1,6 +1,9 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -70,7 +73,7 @@ public final class Verdicts {
                 behind.add(shown.apply(member.path("name").asText()));
               }
             });
-    if (warns(status, "digest-differs")) {
+    if (warnings(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
       return "NOT IN SYNC: members hold different tables";
     }
     if (!away.isEmpty()) {
@@ -109,16 +112,20 @@ public final class Verdicts {
         + (aside > 0 ? "; " + aside + " out of service" : "");
   }
 
-  /** How many members in reach an operator has taken out of service. */
+  /**
+   * Counts the reachable members that an operator has taken out of service. A 1.0.0 daemon does not
+   * name the member in a field, so each of its warnings counts.
+   */
   private static long outOfService(JsonNode status) {
-    return members(status)
-        .filter(member -> member.path("reachable").asBoolean())
-        .map(member -> member.path("name").asText() + " is out of service")
-        .filter(
-            text ->
-                StreamSupport.stream(status.path("warnings").spliterator(), false)
-                    .anyMatch(warning -> warning.path("text").asText().startsWith(text)))
+    return warnings(status, WarningCatalogue.OUT_OF_SERVICE)
+        .map(WarningField.MEMBER::of)
+        .filter(name -> name == null || isReachable(status, name))
         .count();
+  }
+
+  private static boolean isReachable(JsonNode status, String name) {
+    return members(status)
+        .anyMatch(m -> m.path("name").asText().equals(name) && m.path("reachable").asBoolean());
   }
 
   /** Whether all members hold the same files, where there are sets of them. */
@@ -152,9 +159,10 @@ public final class Verdicts {
     return count == 0 ? "none" : count == 1 ? "1 warning, below" : count + " warnings, below";
   }
 
-  private static boolean warns(JsonNode status, String code) {
+  private static Stream<Warning> warnings(JsonNode status, WarningCatalogue entry) {
     return StreamSupport.stream(status.path("warnings").spliterator(), false)
-        .anyMatch(warning -> warning.path("code").asText().equals(code));
+        .map(WarningsJson::read)
+        .filter(entry::matches);
   }
 
   private static Stream<JsonNode> members(JsonNode status) {

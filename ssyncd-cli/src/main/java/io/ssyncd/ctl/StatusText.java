@@ -1,7 +1,6 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.cli.Advice;
 import io.ssyncd.cli.Verdicts;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,7 +31,7 @@ final class StatusText {
     text.members();
     text.out.append(FeedsText.of(status, now, mostRows));
     text.materialise();
-    text.out.append(warnings(status.path("warnings")));
+    text.out.append(WarningsText.of(status.path("warnings")));
     return text.out.toString();
   }
 
@@ -128,18 +127,5 @@ final class StatusText {
                       ? ", paused: " + sink.path("paused").asText()
                       : "")));
     }
-  }
-
-  /** What is wrong, and what to do about it. */
-  static String warnings(JsonNode warnings) {
-    StringBuilder out = new StringBuilder();
-    for (JsonNode warning : warnings) {
-      String code = warning.path("code").asText();
-      out.append(out.length() == 0 ? "\n" : "");
-      String text = warning.path("text").asText();
-      out.append(Prose.of("! " + code + ": ", "  ", text));
-      out.append("  -> ").append(Advice.of(code, text)).append('\n');
-    }
-    return out.toString();
   }
 }

@@ -186,7 +186,12 @@ class LayoutsTest {
     assertThat(Verdicts.quorum(healthy(2, 0))).startsWith("AT RISK");
     ObjectNode aside = healthy(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {
-      aside.withArray("warnings").addObject().put("text", name + " is out of service, as told");
+      aside
+          .withArray("warnings")
+          .addObject()
+          .put("code", "out-of-service")
+          .putObject("fields")
+          .put("member", name);
     }
     assertThat(Verdicts.quorum(aside)).endsWith("; none may fail; 2 out of service");
     assertThat(Verdicts.quorum(healthy(5, 0))).endsWith("; 2 more may fail");
@@ -221,7 +226,7 @@ class LayoutsTest {
     assertThat(StatusText.of(status, NOW, 10))
         .endsWith(
             "! two-nodes: two voters\n"
-                + "  -> on a third host: ssyncdctl member add NAME HOST:PORT --witness\n");
+                + "  -> Add a third host: ssyncdctl member add NAME HOST:PORT --witness\n");
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +31,9 @@ class ManualTest {
   private static final Pattern SHORT = Pattern.compile("`(?:ssyncdctl )?([a-z][^`]*)`");
 
   private static final Pattern WARNING =
-      Pattern.compile("(?:new Warning|new LinkException|\\.warn)\\(\\s*\"([a-z]+(?:-[a-z]+)+)\"");
+      Pattern.compile(
+          "(?:new Warning|new LogWarning|new"
+              + " LinkException|\\.warn)\\(\\s*\"([a-z]+(?:-[a-z]+)+)\"");
 
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)\\s]+)\\)");
 
@@ -75,27 +77,22 @@ class ManualTest {
     }
   }
 
-  /** Codes are words of sources, sinks and the daemon, and nowhere in one place. */
+  /** The Raft log cannot depend on the catalogue, so it names its codes as strings. */
   @Test
-  void everyWarningStandsThere() throws IOException {
-    Set<String> said = new TreeSet<>();
-    for (WarningCode code : WarningCode.values()) {
-      said.add(code.word());
-    }
+  void everyLiteralWarningCodeIsInTheCatalogue() throws IOException {
+    Set<String> codes = new TreeSet<>();
     try (Stream<Path> files = Files.walk(TOP)) {
       for (Path file :
           files
-              .filter(file -> file.toString().matches("\\.\\./ssyncd-[a-z]+/src/main/.*\\.java"))
+              .filter(
+                  file -> file.toString().matches("\\.\\./ssyncd-[a-z]+/src/main/java/.*\\.java"))
               .toList()) {
-        Matcher code = WARNING.matcher(Files.readString(file));
-        while (code.find()) {
-          said.add(code.group(1));
-        }
+        WARNING.matcher(Files.readString(file)).results().forEach(code -> codes.add(code.group(1)));
       }
     }
-    assertThat(said).hasSizeGreaterThan(70);
-    String page = Files.readString(TOP.resolve("docs/warnings.md"));
-    assertThat(said).allSatisfy(code -> assertThat(page).contains("\n| `" + code + "` | "));
+    assertThat(codes)
+        .contains("disk-low")
+        .allSatisfy(code -> assertThat(WarningCatalogue.find(code)).as(code).isPresent());
   }
 
   @Test

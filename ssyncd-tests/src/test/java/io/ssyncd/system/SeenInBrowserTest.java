@@ -74,7 +74,7 @@ class SeenInBrowserTest {
       browser.await(state("degraded") + " && " + says("member-unreachable"));
       assertThat(seen(browser, "degraded"))
           .contains("No answer of " + leader.name() + ": sessions are replicated, but no other")
-          .contains("What to do: ", "is ssyncd running, is the network?");
+          .contains("What to do: ", "Check that ssyncd runs on that host");
 
       start(leader);
       browser.await(

@@ -4,12 +4,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.Advice;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.PlaceText;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.WarningsJson;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningGroups;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.time.Instant;
@@ -31,39 +34,6 @@ public final class Overview {
   /** In the order of what {@code status} exits with. */
   private static final List<String> HEALTH = List.of("healthy", "degraded", "no-quorum");
 
-  private static final Set<String> NAME_A_WEAK_PLACE =
-      Set.of("others-can-change", "control-open", "key-readable");
-
-  /**
-   * Their texts are names, paths and counts. In any other warning there may stand, after a colon,
-   * an example of a record or what a program or the kernel said, and in that a client.
-   */
-  static final Set<String> NAME_NO_CLIENTS =
-      Set.of(
-          "certificate-expires",
-          "configuration-differs",
-          "data-aside",
-          "data-away",
-          "data-behind",
-          "data-differ",
-          "data-not-started",
-          "data-port",
-          "deaf-leads",
-          "disk-full",
-          "disk-low",
-          "no-quorum",
-          "not-kept-current",
-          "not-written",
-          "pound-deaf",
-          "pound-stalled",
-          "pound-unreachable",
-          "promotion-late",
-          "sink-partial",
-          "table-emptied",
-          "two-nodes",
-          "vip-elsewhere",
-          "vip-twice");
-
   private static final Set<String> OF_STATUS =
       Set.of(
           "node",
@@ -77,8 +47,7 @@ public final class Overview {
           "inSync",
           "appliedIndex",
           "members",
-          "keepalived",
-          "warnings");
+          "keepalived");
 
   /** Counting backends takes no more than this part of one processor. */
   private static final int COUNTING_SHARE = 100;
@@ -119,30 +88,23 @@ public final class Overview {
     if (!all.path("awaited").isEmpty()) {
       document.put("upgrade", Verdicts.upgrade(all, Foreign::shown));
     }
-    for (JsonNode each : document.path("warnings")) {
-      advise((ObjectNode) each);
-    }
+    document.set("warnings", warnings(status));
     document.set("feeds", feeds(status));
     document.set("scopes", scopes(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
   }
 
-  private static void advise(ObjectNode warning) {
-    String code = warning.path("code").asText();
-    String text = warning.path("text").asText();
-    warning.put("text", forAll(code, text)).put("advice", Advice.of(code, text));
-  }
-
-  /** What everybody may read of a warning. */
-  private static String forAll(String code, String text) {
-    if (NAME_A_WEAK_PLACE.contains(code)) {
-      return "ssyncdctl status says where";
+  /** Returns the redacted warnings, ordered and numbered by {@code group}, each cause first. */
+  private static ArrayNode warnings(NodeStatus status) {
+    ArrayNode warnings = JsonNodeFactory.instance.arrayNode();
+    List<List<Warning>> groups = WarningGroups.of(status.warnings());
+    for (int group = 0; group < groups.size(); group++) {
+      for (Warning warning : groups.get(group)) {
+        warnings.add(WarningsJson.of(Redaction.forPublic(warning)).put("group", group));
+      }
     }
-    int end = text.indexOf(": ");
-    return end < 0 || NAME_NO_CLIENTS.contains(code)
-        ? text
-        : text.substring(0, end) + ": ssyncdctl status says more";
+    return warnings;
   }
 
   private static ArrayNode feeds(NodeStatus status) {

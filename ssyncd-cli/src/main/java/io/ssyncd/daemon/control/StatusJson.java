@@ -3,15 +3,14 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.FeedStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
-import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
 
 /** The document of {@code status -o json}, version 1: a contract with scripts. */
 final class StatusJson {
@@ -19,16 +18,6 @@ final class StatusJson {
   static final long MAX_LAG_ENTRIES = 1_000;
 
   static final long MAX_LAG_MS = 5_000;
-
-  /** Warnings that are no trouble of the service: scripts go on by {@code health}. */
-  private static final Set<String> CHOICES =
-      Set.of(
-          "two-nodes",
-          "control-open",
-          "files-aside",
-          "data-aside",
-          WarningCode.OTHERS_CAN_CHANGE.word(),
-          WarningCode.NOT_WRITTEN.word());
 
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
@@ -73,10 +62,7 @@ final class StatusJson {
           .put("bound", queue.bound())
           .put("overflows", queue.overflows());
     }
-    ArrayNode warnings = node.putArray("warnings");
-    for (Warning warning : status.warnings()) {
-      warnings.addObject().put("code", warning.code()).put("text", warning.text());
-    }
+    node.set("warnings", WarningsJson.of(status.warnings()));
     ArrayNode awaited = node.putArray("awaited");
     status.awaited().forEach(awaited::add);
     return node;
@@ -92,7 +78,8 @@ final class StatusJson {
     if (!status.quorum()) {
       return Exit.NO_QUORUM;
     }
-    boolean warned = status.warnings().stream().anyMatch(w -> !CHOICES.contains(w.code()));
+    boolean warned =
+        status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).degrades());
     boolean apart = status.members().stream().anyMatch(StatusJson::isApart);
     return warned || apart ? Exit.DEGRADED : Exit.OK;
   }

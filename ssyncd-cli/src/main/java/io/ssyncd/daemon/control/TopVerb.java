@@ -3,9 +3,9 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.time.Instant;
 
@@ -69,10 +69,7 @@ final class TopVerb implements Verb {
     counts.rows().forEach(rows::add);
     document.put("moreBackends", counts.more());
     document.set("failovers", FailoversJson.of(node.leaderChanges()));
-    ArrayNode warnings = document.putArray("warnings");
-    for (Warning warning : status.warnings()) {
-      warnings.addObject().put("code", warning.code()).put("text", warning.text());
-    }
+    document.set("warnings", WarningsJson.of(status.warnings()));
     reply.result(StatusJson.exit(status), document);
   }
 }

@@ -2,6 +2,9 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Subjects;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Supplier;
@@ -67,7 +70,8 @@ public final class Waiting implements Requests {
     node.putArray("sinks");
     node.putArray("sources");
     node.putArray("queues");
-    node.putArray("warnings").addObject().put("code", code).put("text", why.get());
+    Warning warning = Subjects.withDefaults(new Warning(code, why.get()), name);
+    node.putArray("warnings").add(WarningsJson.of(warning));
     return node;
   }
 }

@@ -7,6 +7,9 @@ import io.ssyncd.daemon.metrics.Metrics.Point;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -69,6 +72,15 @@ final class StatusCollector implements MultiCollector {
             .entrySet()
             .stream()
             .map(e -> new Point(e.getValue(), Labels.of("code", e.getKey()))));
+    all.gauge(
+        "ssyncd_warning_details",
+        "The number of warnings by code, severity, member and subject.",
+        now.warnings().stream()
+            .collect(
+                Collectors.groupingBy(StatusCollector::labels, TreeMap::new, Collectors.counting()))
+            .entrySet()
+            .stream()
+            .map(e -> new Point(e.getValue(), e.getKey())));
     address(now.address(), all);
     members(now, all);
     feeds(now, all);
@@ -77,6 +89,14 @@ final class StatusCollector implements MultiCollector {
     SinkMetrics.add(now, all);
     queues(now, all);
     return all.build();
+  }
+
+  private static Labels labels(Warning warning) {
+    return Labels.of(
+        "code", warning.code(),
+        "severity", WarningCatalogue.severityOf(warning).word(),
+        "member", Objects.requireNonNullElse(WarningField.MEMBER.of(warning), ""),
+        "subject", Objects.requireNonNullElse(WarningField.SUBJECT.of(warning), ""));
   }
 
   private static void address(NodeStatus.AddressStatus now, Metrics all) {

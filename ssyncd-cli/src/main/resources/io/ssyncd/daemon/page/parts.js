@@ -25,7 +25,7 @@ function votes() {
   const there = voters.filter(member => member.reachable).length;
   const needed = Math.floor(voters.length / 2) + 1;
   const serving = status.members.filter(member => member.reachable && !member.witness
-    && !status.warnings.some(({ text }) => text.startsWith(`${member.name} is out of service`))).length;
+    && !status.warnings.some(({ code, fields }) => code === "out-of-service" && fields.member === member.name)).length;
   return { there, all: voters.length, needed, spare: Math.min(there - needed, Math.max(0, serving - 1)) };
 }
 
@@ -103,10 +103,17 @@ function answers() {
 }
 
 function warnings() {
-  const bad = new Set(["no-quorum", "halted", "disk-full", "not-a-member"]);
   at("warned").hidden = status.warnings.length === 0;
-  draw(at("warnings"), ...status.warnings.map(({ code, text, advice }) => ["li", bad.has(code) ? { class: "bad" } : {},
-    ["h3", {}, text], ["p", {}, "What to do: ", advice], ["p", { class: "dim" }, code]]));
+  // The daemon numbers the groups. The first warning of a group is its cause.
+  const groups = [];
+  status.warnings.forEach(warning => (groups[warning.group] ??= []).push(warning));
+  const distinct = (group, field) => [...new Set(group.map(warning => warning[field]))];
+  draw(at("warnings"), ...groups.map(group => {
+    const [cause, ...others] = distinct(group, "text");
+    return ["li", group.some(({ severity }) => severity === "critical") ? { class: "bad" } : {},
+      ["h3", {}, cause], ...others.map(text => ["p", {}, text]),
+      ["p", {}, "What to do: ", group[0].advice], ["p", { class: "dim" }, distinct(group, "code").join(", ")]];
+  }));
 }
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.NodeState;
@@ -15,14 +16,11 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** What the status page tells everybody who reaches it. */
@@ -68,10 +66,11 @@ class OverviewTest {
         Overview.of(status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
 
     assertThat(overview.path("health").asText()).isEqualTo("degraded");
-    assertThat(overview.path("warnings").path(0).toString())
-        .isEqualTo(
-            "{\"code\":\"pound-unreachable\",\"text\":\"no socket\","
-                + "\"advice\":\"start that Pound with -s; mind http.socket-dir\"}");
+    JsonNode warning = overview.path("warnings").path(0);
+    assertThat(warning.path("code").asText()).isEqualTo("pound-unreachable");
+    assertThat(warning.path("text").asText()).isEqualTo("no socket");
+    assertThat(warning.path("severity").asText()).isEqualTo("degraded");
+    assertThat(warning.path("advice").asText()).startsWith("Start that Pound with -s");
     assertThat(overview.toString()).doesNotContain("0123456789abcdef", CLIENT);
   }
 
@@ -97,27 +96,34 @@ class OverviewTest {
         .isEqualTo(Exit.DEGRADED);
   }
 
-  /** Texts are made in many places: of each kind only what stands before a quotation is told. */
   @Test
-  void noWarningQuotesAClient() throws IOException {
-    String manual = Files.readString(Path.of("..", "docs", "warnings.md"));
-    List<String> codes =
-        Pattern.compile("(?m)^\\| `([a-z-]+)` \\|")
-            .matcher(manual)
-            .results()
-            .map(r -> r.group(1))
-            .toList();
-    assertThat(codes).hasSizeGreaterThan(40);
-    assertThat(codes).containsAll(Overview.NAME_NO_CLIENTS);
+  void hidesPrivateAndUnknownWarningsWhateverTheirWording() {
+    Map<String, String> fields = Map.of("member", "lb1", "subject", "nft", "example", CLIENT);
+    for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
+      for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
+        ObjectNode overview = Overview.of(status(new TreeMap<>(), new Warning(code, text, fields)));
 
-    for (String code : codes) {
-      String text = "map inet lb shop cannot have 3 elements: " + CLIENT + " : 10.0.0.1: why";
-      ObjectNode overview = Overview.of(status(new TreeMap<>(), new Warning(code, text)));
-
-      if (!Overview.NAME_NO_CLIENTS.contains(code)) {
         assertThat(overview.toString()).as(code).doesNotContain(CLIENT);
+        assertThat(overview.at("/warnings/0/text").asText()).contains("(lb1, nft)");
+        assertThat(overview.path("health").asText()).isEqualTo("degraded");
       }
     }
+  }
+
+  @Test
+  void ordersWarningsByGroupWithTheCauseFirst() {
+    Map<String, String> nft = Map.of("member", "lb1", "subject", "nft");
+    ObjectNode overview =
+        Overview.of(
+            status(
+                new TreeMap<>(),
+                new Warning("sink-partial", "", nft),
+                new Warning("two-nodes", ""),
+                new Warning("nft-map-missing", "", nft)));
+
+    assertThat(overview.path("warnings"))
+        .extracting(warning -> warning.path("group") + " " + warning.path("code").asText())
+        .containsExactly("0 two-nodes", "1 nft-map-missing", "1 sink-partial");
   }
 
   @Test

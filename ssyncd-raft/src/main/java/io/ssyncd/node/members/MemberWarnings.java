@@ -2,7 +2,10 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,34 +36,37 @@ record MemberWarnings(
     for (NodeStatus.MemberStatus member : members) {
       if (!member.reachable()) {
         all.add(
-            WarningCode.MEMBER_UNREACHABLE.with(
+            WarningCatalogue.MEMBER_UNREACHABLE.with(
                 member.name()
                     + " at "
                     + member.address()
                     + " does not answer"
                     + Optional.ofNullable(failure.apply(member.name()))
                         .map(why -> ": " + why)
-                        .orElse("; this daemon's log says why")));
+                        .orElse("; this daemon's log says why"),
+                WarningField.MEMBER.is(member.name())));
       } else if (Members.behind(member)) {
         all.add(
-            WarningCode.LAG.with(
+            WarningCatalogue.LAG.with(
                 member.name()
                     + " is "
                     + member.lagEntries()
                     + " entries and "
                     + member.lagMs()
-                    + " ms behind"));
+                    + " ms behind",
+                WarningField.MEMBER.is(member.name())));
       }
       Double offset = member.clockOffsetMs();
       if (offset != null && Math.abs(offset) > Members.ms(clockLimit)) {
         all.add(
-            WarningCode.CLOCK_OFFSET.with(
+            WarningCatalogue.CLOCK_OFFSET.with(
                 "the clock of "
                     + member.name()
                     + " is "
                     + Math.round(offset)
                     + " ms ahead of this host's; ages of kernel tables' entries are corrected by"
-                    + " such a difference, times of sessions are not"));
+                    + " such a difference, times of sessions are not",
+                WarningField.MEMBER.is(member.name())));
       }
     }
     outOfService(members).forEach(all::add);
@@ -76,13 +82,15 @@ record MemberWarnings(
         .filter(known -> Members.health(known).isOutOfService())
         .map(
             known ->
-                WarningCode.OUT_OF_SERVICE.with(
+                WarningCatalogue.OUT_OF_SERVICE.with(
                     known.member().name()
                         + " is out of service, as an operator said there: "
                         + (leads(known, members)
                             ? "it leads, for nobody else can, and nobody serves"
                             : "it keeps up with the others, and neither leads nor has the"
-                                + " address")));
+                                + " address"),
+                    WarningField.SUBJECT.is("maintenance"),
+                    WarningField.MEMBER.is(known.member().name())));
   }
 
   private static boolean leads(Members.Known known, List<NodeStatus.MemberStatus> members) {
@@ -98,13 +106,14 @@ record MemberWarnings(
         .filter(known -> !Members.health(known).unpreparedFarms().isEmpty())
         .map(
             known ->
-                WarningCode.MEMBER_UNPREPARED.with(
+                WarningCatalogue.MEMBER_UNPREPARED.with(
                     known.member().name()
                         + " would refuse sessions of "
                         + Members.health(known).unpreparedFarms()
                         + " if it took over now, and their clients would get new backends: mostly"
                         + " a restart of that Pound mends it, while another member serves; its own"
-                        + " status says why"));
+                        + " status says why",
+                    WarningField.MEMBER.is(known.member().name())));
   }
 
   private Stream<Warning> refused() {
@@ -113,10 +122,11 @@ record MemberWarnings(
         .filter(known -> Members.health(known).problems().containsKey(FarmHealth.ADDRESS))
         .map(
             known ->
-                WarningCode.VIP_REFUSED.with(
+                WarningCatalogue.VIP_REFUSED.with(
                     "keepalived would not have the address on "
                         + known.member().name()
-                        + ": its log there says why"));
+                        + ": its log there says why",
+                    WarningField.MEMBER.is(known.member().name())));
   }
 
   /** What keepalived calls split brain, and what is left where it was killed. */
@@ -130,7 +140,7 @@ record MemberWarnings(
     return holders.size() < 2
         ? Optional.empty()
         : Optional.of(
-            WarningCode.VIP_TWICE.with(
+            WarningCatalogue.VIP_TWICE.with(
                 "the address is on more than one host, "
                     + String.join(" and ", holders)
                     + ": sessions are collected on the leader alone"));
@@ -156,7 +166,7 @@ record MemberWarnings(
         (farm, digests) -> {
           if (digests.size() > 1) {
             all.add(
-                WarningCode.CONFIGURATION_DIFFERS.with(
+                WarningCatalogue.CONFIGURATION_DIFFERS.with(
                     "the configuration of farm "
                         + farm
                         + " is not the same on all members: "
@@ -164,7 +174,8 @@ record MemberWarnings(
                             .map(names -> String.join(", ", names))
                             .sorted()
                             .reduce((a, b) -> a + " against " + b)
-                            .orElse("")));
+                            .orElse(""),
+                    WarningField.SUBJECT.is(Subjects.of(Feed.farm(farm)))));
           }
         });
     return all;

@@ -23,6 +23,9 @@ import io.ssyncd.node.members.Digests;
 import io.ssyncd.node.members.Members;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.vip.Traffic;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.SessionTable;
@@ -191,7 +194,9 @@ public final class StatusView {
       // It has no majority to bring back.
       warnings.add(WarningCode.NOT_A_MEMBER.with(outside));
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
-      warnings.add(WarningCode.NO_QUORUM.with(noQuorum(log, all)));
+      warnings.add(
+          WarningCatalogue.NO_QUORUM.with(
+              noQuorum(log, all), WarningField.LAST_KNOWN.is(log.commitIndex() > 0)));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     late(view, warnings);
@@ -213,14 +218,17 @@ public final class StatusView {
                     + " new ones were not kept"));
       }
     }
-    feeds.all().forEach(local -> warnings.addAll(local.warnings()));
+    for (LocalFeed local : feeds.all()) {
+      String subject = Subjects.of(local.feed());
+      local.warnings().forEach(each -> warnings.add(WarningField.SUBJECT.addTo(each, subject)));
+    }
     traffic.warnings().forEach(warnings::add);
     Stream.concat(Stream.of(feeds::warning), watches.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
         .forEach(warnings::add);
     beside.forEach(part -> warnings.addAll(part.warnings()));
-    return List.copyOf(warnings);
+    return warnings.stream().map(each -> Subjects.withDefaults(each, config.name())).toList();
   }
 
   /** Until a majority was there once a node holds nothing that it could write. */

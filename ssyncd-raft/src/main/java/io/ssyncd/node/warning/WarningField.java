@@ -7,11 +7,14 @@ import org.jspecify.annotations.Nullable;
 
 /** The structured fields of warnings. Their keys are a contract with scripts. */
 public enum WarningField {
-  MEMBER("member", "The member that the warning is about."),
+  MEMBER(
+      "member",
+      "The member that the warning is about. For a warning about the whole cluster, the member that"
+          + " reports it."),
   SUBJECT(
       "subject",
       "What is affected: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
-          + " `cluster`, or a plug-in's kind."),
+          + " `maintenance`, `cluster`, or a plug-in's kind."),
   STATE("state", "`catching-up` or `not-ready`."),
   IMPACT("impact", "The cost of a failover: `delay`, `state-lost`, `not-replicated` or `outage`."),
   PID("pid", "The process that holds Pound's session socket."),

@@ -18,8 +18,9 @@ public final class WarningsPage {
       """
       # Warnings
 
-      `ssyncdctl status` ends with its warnings, grouped by cause, and a line of advice for each cause. Scripts should read
-      `code`, `severity` and `fields` from [`-o json`](json.md), because the wording of a message can change in any release.
+      `ssyncdctl status` ends with its warnings, grouped by cause. A line with `!` starts a group, lines with `+` add its
+      effects and other warnings with the same advice, and the line with `->` gives that advice. Scripts should read `code`,
+      `severity` and `fields` from [`-o json`](json.md), because the wording of a message can change in any release.
 
       | severity | exit code of `status` and `health` |
       |---|---|
@@ -28,8 +29,8 @@ public final class WarningsPage {
       | critical | The same. The member replicates nothing, and the status page shows the warning in red. |
 
       The [status page](status-page.md) has no password, so it shows only the messages that are marked public below. A private
-      message could identify a client or a security weakness, and the page replaces it with a fixed title. A plug-in's warning
-      whose code is not listed here has the severity degraded and is private.
+      message could identify a client or a security weakness, so the page shows a fixed title, the member and the subject
+      instead. A plug-in's warning whose code is not listed here has the severity degraded and is private.
 
       ## Fields
 

@@ -1,6 +1,8 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -101,13 +103,13 @@ final class LinkHealth {
       // Pound's monitor listens nowhere: who does is the worker. -9, for at any other signal it
       // takes the file of its control socket along.
       all.add(
-          new Warning(
-              "pound-deaf",
+          WarningCatalogue.POUND_DEAF.with(
               config.socket()
                   + ": Pound takes sessions but tells of none, until it has another worker: kill -9"
                   + " "
                   + now.peer().process().pid()
-                  + " (another node leads until then, if one can)"));
+                  + " (another node leads until then, if one can)",
+              WarningField.PID.is(now.peer().process().pid())));
     }
   }
 }

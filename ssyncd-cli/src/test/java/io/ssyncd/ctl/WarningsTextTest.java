@@ -1,0 +1,86 @@
+package io.ssyncd.ctl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class WarningsTextTest {
+  private static Warning warning(String code, String text, String member, String subject) {
+    return new Warning(code, text, Map.of("member", member, "subject", subject));
+  }
+
+  private static JsonNode json(String text) throws IOException {
+    return new ObjectMapper().readTree(text.replace('\'', '"'));
+  }
+
+  @Test
+  void aMissingNftablesTableIsOneGroupWithOnePieceOfAdvice() {
+    List<Warning> warnings =
+        List.of(
+            warning("not-ready", "lb1 is not ready", "lb1", "nft"),
+            warning("sink-partial", "100 were refused", "lb1", "nft"),
+            warning("nft-map-missing", "no map clients", "lb1", "nft"),
+            warning("nft-map-missing", "no set backends", "lb1", "nft"),
+            warning("not-ready", "lb2 is not ready", "lb2", "nft"));
+
+    assertThat(WarningsText.of(WarningsJson.of(warnings)))
+        .isEqualTo(
+            """
+
+            ! nft-map-missing: no map clients
+              + nft-map-missing: no set backends
+              + not-ready: lb1 is not ready
+              + sink-partial: 100 were refused
+              -> Load the farm's rules, and check nft.maps.
+            ! not-ready: lb2 is not ready
+              -> Wait for a backlog. Otherwise run ssyncdctl status on that member.
+            """);
+  }
+
+  @Test
+  void groupsTheWarningsOfAnOldDaemonByCodeAndAddsAdvice() throws IOException {
+    JsonNode old =
+        json(
+            "[{'code':'lag','text':'lb2'},{'code':'sink-failed','text':'x'},{'code':'lag','text':'lb3'}]");
+
+    assertThat(WarningsText.of(old))
+        .isEqualTo(
+            """
+
+            ! lag: lb2
+              + lag: lb3
+              -> Check that host's disk and load.
+            ! sink-failed: x
+              -> Check that the proxy or the rules are up. The write is retried.
+            """);
+  }
+
+  @Test
+  void showsTheAdviceOfALaterDaemon() throws IOException {
+    assertThat(WarningsText.of(json("[{'code':'later','text':'x','advice':'Do this.'}]")))
+        .isEqualTo("\n! later: x\n  -> Do this.\n");
+  }
+
+  @Test
+  void countsMembersOutOfServiceByFieldAndNotByText() throws IOException {
+    String status =
+        "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
+            + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";
+
+    assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'b'}"))))
+        .endsWith("1 out of service");
+    assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'c'}"))))
+        .doesNotContain("out of service");
+    assertThat(Verdicts.quorum(json(status.formatted(""))))
+        .as("a 1.0.0 daemon sends no fields")
+        .endsWith("1 out of service");
+  }
+}

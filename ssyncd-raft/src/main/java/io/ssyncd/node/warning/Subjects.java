@@ -1,0 +1,37 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Feed;
+
+/** The values of {@link WarningField#SUBJECT}. Readiness uses the same names. */
+public final class Subjects {
+  private Subjects() {}
+
+  /** Returns {@code http FARM} for a farm, and the kind's name for the kernel's tables or maps. */
+  public static String of(Feed feed) {
+    return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
+  }
+
+  /** Returns the subject of a file set. */
+  public static String ofFileSet(String name) {
+    return "files " + name;
+  }
+
+  /** Returns the subject of a dataset. */
+  public static String ofDataset(String name) {
+    return "dataset " + name;
+  }
+
+  /**
+   * Fills in what the producer of a warning left open: the member is the one that reports it, and
+   * the subject follows from the code where it can.
+   */
+  public static Warning withDefaults(Warning warning, String self) {
+    Warning located = WarningField.MEMBER.addTo(warning, self);
+    Topic topic = WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);
+    if (topic == Topic.CLUSTER) {
+      return WarningField.SUBJECT.addTo(located, "cluster");
+    }
+    return topic == Topic.VIP ? WarningField.SUBJECT.addTo(located, "vip") : located;
+  }
+}

@@ -1,0 +1,110 @@
+package io.ssyncd.node.warning;
+
+import io.ssyncd.node.Warning;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Groups warnings by cause, so that an operator reads each piece of advice once. */
+public final class WarningGroups {
+  /** Warnings that explain why records cannot be written to their subject. */
+  private static final Set<WarningCatalogue> PREVENT_WRITES =
+      EnumSet.of(
+          WarningCatalogue.POUND_UNREACHABLE,
+          WarningCatalogue.POUND_STALLED,
+          WarningCatalogue.POUND_GARBAGE,
+          WarningCatalogue.POUND_PEER_REFUSED,
+          WarningCatalogue.POUND_SOCKET_INVALID,
+          WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS,
+          WarningCatalogue.CONFIGURATION_ERROR,
+          WarningCatalogue.NO_CONFIGURATION,
+          WarningCatalogue.RENAMED_SERVICE,
+          WarningCatalogue.FEED_REFUSED,
+          WarningCatalogue.XT_RECENT_MISSING,
+          WarningCatalogue.TABLE_MISSING,
+          WarningCatalogue.TABLE_LIMIT,
+          WarningCatalogue.JIFFIES_CLOCK,
+          WarningCatalogue.NFT_MAP_MISSING,
+          WarningCatalogue.NFT_TYPE_DIFFERS);
+
+  private WarningGroups() {}
+
+  /**
+   * Partitions the warnings. A group starts with its causes, which have the same code and advice,
+   * and continues with their effects. The advice of its first warning applies to the whole group.
+   * Groups keep the order of their causes.
+   */
+  public static List<List<Warning>> of(List<Warning> warnings) {
+    Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
+    List<Warning> effects = new ArrayList<>();
+    for (Warning warning : warnings) {
+      if (causeOf(warning, warnings) == null) {
+        groups.computeIfAbsent(key(warning), unused -> new ArrayList<>()).add(warning);
+      } else {
+        effects.add(warning);
+      }
+    }
+    for (Warning effect : effects) {
+      Objects.requireNonNull(groups.get(key(rootCause(effect, warnings)))).add(effect);
+    }
+    return List.copyOf(groups.values());
+  }
+
+  private static List<String> key(Warning cause) {
+    return List.of(cause.code(), WarningCatalogue.adviceFor(cause));
+  }
+
+  private static Warning rootCause(Warning warning, List<Warning> all) {
+    Warning cause = causeOf(warning, all);
+    return cause == null ? warning : rootCause(cause, all);
+  }
+
+  /** Of several possible causes, prefers one that prevents writes, then the first. */
+  private static @Nullable Warning causeOf(Warning effect, List<Warning> all) {
+    WarningCatalogue entry = WarningCatalogue.find(effect.code()).orElse(null);
+    if (entry == null) {
+      return null;
+    }
+    return all.stream()
+        .filter(cause -> same(WarningField.MEMBER, cause, effect) && explains(cause, entry, effect))
+        .min(Comparator.comparing(cause -> !preventsWrites(cause)))
+        .orElse(null);
+  }
+
+  /** Compares two warnings about the same member. This relation must have no cycles. */
+  private static boolean explains(Warning cause, WarningCatalogue entry, Warning effect) {
+    boolean sameSubject = same(WarningField.SUBJECT, cause, effect);
+    return switch (entry) {
+      case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
+      case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
+      case DEAF_LEADS -> WarningCatalogue.POUND_DEAF.matches(cause);
+      case MEMBER_UNPREPARED -> WarningCatalogue.NOT_READY.matches(cause);
+      case NOT_READY ->
+          WarningCatalogue.MEMBER_UNREACHABLE.matches(cause)
+              || (sameSubject && explainsUnreadiness(cause));
+      default -> false;
+    };
+  }
+
+  private static boolean explainsUnreadiness(Warning cause) {
+    return WarningCatalogue.severityOf(cause).degrades()
+        && !WarningCatalogue.NOT_READY.matches(cause)
+        && !WarningCatalogue.MEMBER_UNPREPARED.matches(cause);
+  }
+
+  private static boolean preventsWrites(Warning warning) {
+    return WarningCatalogue.find(warning.code()).filter(PREVENT_WRITES::contains).isPresent();
+  }
+
+  /** An absent field, as in the warnings of a 1.0.0 daemon, matches nothing. */
+  private static boolean same(WarningField field, Warning one, Warning other) {
+    String value = field.of(one);
+    return value != null && value.equals(field.of(other));
+  }
+}

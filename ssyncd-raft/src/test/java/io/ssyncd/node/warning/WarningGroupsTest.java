@@ -1,0 +1,91 @@
+package io.ssyncd.node.warning;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Warning;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class WarningGroupsTest {
+  /** Creates a warning from "code member subject", which is also its text. */
+  private static Warning warning(String text) {
+    String[] words = text.split(" ", 3);
+    return new Warning(words[0], text, Map.of("member", words[1], "subject", words[2]));
+  }
+
+  private static List<List<String>> groups(String... warnings) {
+    return WarningGroups.of(List.of(warnings).stream().map(WarningGroupsTest::warning).toList())
+        .stream()
+        .map(group -> group.stream().map(Warning::text).toList())
+        .toList();
+  }
+
+  @Test
+  void effectsFollowTheCauseOfTheirOwnSubjectOnly() {
+    assertThat(
+            groups(
+                "promotion-late lb1 cluster",
+                "sink-failed lb1 http shop",
+                "pound-unreachable lb1 http shop",
+                "sink-partial lb1 http blog"))
+        .containsExactly(
+            List.of(
+                "pound-unreachable lb1 http shop",
+                "promotion-late lb1 cluster",
+                "sink-failed lb1 http shop"),
+            List.of("sink-partial lb1 http blog"));
+  }
+
+  @Test
+  void anUnrelatedWarningDoesNotHideTheAdviceForAFailedWrite() {
+    assertThat(groups("table-slow lb1 recent", "sink-failed lb1 recent")).hasSize(2);
+  }
+
+  @Test
+  void unreadinessFollowsTheWarningThatPreventsWrites() {
+    assertThat(groups("table-slow lb1 recent", "table-missing lb1 recent", "not-ready lb1 recent"))
+        .containsExactly(
+            List.of("table-slow lb1 recent"),
+            List.of("table-missing lb1 recent", "not-ready lb1 recent"));
+  }
+
+  @Test
+  void anUnreachableMemberExplainsAllOfItsUnreadiness() {
+    assertThat(groups("not-ready lb2 nft", "member-unreachable lb2 cluster", "not-ready lb3 nft"))
+        .containsExactly(
+            List.of("member-unreachable lb2 cluster", "not-ready lb2 nft"),
+            List.of("not-ready lb3 nft"));
+  }
+
+  @Test
+  void warningsWithDifferentAdviceStayApart() {
+    WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
+    List<Warning> warnings =
+        List.of(deaf.with("a", WarningField.PID.is(1)), deaf.with("b", WarningField.PID.is(2)));
+
+    assertThat(WarningGroups.of(warnings)).hasSize(2);
+  }
+
+  /** Also shows that causes form no cycle, which would overflow the stack. */
+  @Test
+  void everyWarningAppearsExactlyOnce() {
+    long seed = 32;
+    Random random = new Random(seed);
+    List<Warning> all = new ArrayList<>();
+    for (WarningCatalogue entry : WarningCatalogue.values()) {
+      all.add(warning(entry.code() + " lb1 nft"));
+    }
+    for (int round = 0; round < 200; round++) {
+      Collections.shuffle(all, random);
+      List<Warning> some = all.subList(0, 1 + random.nextInt(all.size()));
+
+      assertThat(WarningGroups.of(some).stream().flatMap(List::stream))
+          .as("seed %d, round %d", seed, round)
+          .containsExactlyInAnyOrderElementsOf(some);
+    }
+  }
+}
