@@ -114,6 +114,7 @@ public record NodeStatus(
    * @param clockOffsetMs how far its clock is ahead of this node's
    * @param clockErrorMs how far off that estimate may be
    * @param state where its promotion stands, as it last told
+   * @param readiness what a failover to it would cost; null if it is unreachable
    */
   public record MemberStatus(
       String name,
@@ -127,7 +128,39 @@ public record NodeStatus(
       @Nullable Long lagMs,
       @Nullable Double clockOffsetMs,
       @Nullable Double clockErrorMs,
-      @Nullable NodeState state) {}
+      @Nullable NodeState state,
+      @Nullable MemberReadiness readiness) {
+
+    /** Creates the status of a member whose readiness is unknown. */
+    public MemberStatus(
+        String name,
+        String address,
+        boolean witness,
+        boolean voter,
+        @Nullable String role,
+        boolean reachable,
+        @Nullable Long appliedIndex,
+        @Nullable Long lagEntries,
+        @Nullable Long lagMs,
+        @Nullable Double clockOffsetMs,
+        @Nullable Double clockErrorMs,
+        @Nullable NodeState state) {
+      this(
+          name,
+          address,
+          witness,
+          voter,
+          role,
+          reachable,
+          appliedIndex,
+          lagEntries,
+          lagMs,
+          clockOffsetMs,
+          clockErrorMs,
+          state,
+          null);
+    }
+  }
 
   /**
    * What keepalived and this node tell each other.

@@ -107,4 +107,20 @@ public record Readiness(
     }
     return other.impact.compareTo(impact) > 0 ? other : this;
   }
+
+  /** Returns the reason, with the size of the backlog if there is one. */
+  public String describe() {
+    if (backlog == 0) {
+      return reason;
+    }
+    String records = backlog + (backlog == 1 ? " record" : " records");
+    return estimate.isZero()
+        ? reason + ", " + records
+        : String.format(
+            Locale.ROOT,
+            "%s, %s to write in about %.1f s",
+            reason,
+            records,
+            Math.max(0.1, estimate.toMillis() / 1e3));
+  }
 }

@@ -447,6 +447,16 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
+   * Checks whether a planned {@link #transfer} should start now. It should wait for a target that
+   * is catching up, and should not go to one that is less ready than the leader. Never blocks.
+   *
+   * @param member the target; null for the best other member
+   */
+  public TransferCheck checkTransfer(@Nullable String member) {
+    return running().transferChecks.check(member);
+  }
+
+  /**
    * The member that this node would hand leadership on to at once if it got it, because it could
    * not serve what that one can; empty if it would keep it. Never blocks.
    */

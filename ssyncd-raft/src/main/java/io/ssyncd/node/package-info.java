@@ -8,6 +8,7 @@
  *
  * <ul>
  *   <li>{@code base}: threads, the way into the log, the data directory, the fence of a leadership
+ *   <li>{@code readiness}: how members are compared, and when a leader steps aside
  *   <li>{@code vip}: where the address is, by the kernel and keepalived
  *   <li>{@code members}: what members tell each other
  *   <li>{@code service}: state machines beside the table

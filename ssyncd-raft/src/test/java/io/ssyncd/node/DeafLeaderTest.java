@@ -60,7 +60,7 @@ class DeafLeaderTest {
     cluster.f1("b").deaf = true;
     cluster.f1("d").unreachable = true;
     cluster.lead("a");
-    awaitNotice("b", FarmHealth::isDeaf);
+    awaitNotice("b", health -> health.problems().containsValue(Problem.DEAF));
     awaitNotice("d", health -> health.problems().containsValue(Problem.AWAY));
     cluster.f1("a").deaf = true;
     cluster.awaitState("c", NodeState.INGESTING);
@@ -72,7 +72,7 @@ class DeafLeaderTest {
     start("a", "b", "w");
     cluster.f1("b").deaf = true;
     cluster.lead("a");
-    awaitNotice("b", FarmHealth::isDeaf);
+    awaitNotice("b", health -> health.problems().containsValue(Problem.DEAF));
     cluster.f1("a").deaf = true;
     await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.DEAF_LEADS));
     cluster.f1("a").see(session("k", 1));
@@ -104,7 +104,7 @@ class DeafLeaderTest {
     cluster.endpoint("b", F2).deaf = true;
     cluster.endpoint("c", F2).unreachable = true;
     cluster.lead("a");
-    awaitNotice("b", FarmHealth::isDeaf);
+    awaitNotice("b", health -> health.problems().containsValue(Problem.DEAF));
     awaitNotice("c", health -> health.problems().containsValue(Problem.AWAY));
     cluster.f1("a").deaf = true;
     await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.DEAF_LEADS));
@@ -152,7 +152,7 @@ class DeafLeaderTest {
     start("a", "b", "c");
     cluster.f1("b").deaf = true;
     cluster.lead("a");
-    awaitNotice("b", FarmHealth::isDeaf);
+    awaitNotice("b", health -> health.problems().containsValue(Problem.DEAF));
     cluster.node("a").transfer(null).get();
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
@@ -167,7 +167,7 @@ class DeafLeaderTest {
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("a").transfer(null).get())
         .withCauseInstanceOf(LogUnavailableException.class)
-        .withMessageContaining("b cannot serve: there, the Pound of f1");
+        .withMessageContaining("b cannot serve (http f1: its proxy is not reachable)");
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -190,10 +190,10 @@ class DeafLeaderTest {
     start("a", "b", "c");
     cluster.f1("c").deaf = true;
     cluster.lead("a");
-    awaitNotice("c", FarmHealth::isDeaf);
+    awaitNotice("c", health -> health.problems().containsValue(Problem.DEAF));
     await().atMost(PATIENCE).until(() -> byMerit("c", "b").equals(List.of("c", "b")));
     cluster.f1("c").deaf = false;
-    awaitNotice("c", health -> !health.isDeaf());
+    awaitNotice("c", health -> !health.problems().containsValue(Problem.DEAF));
     cluster.log.cut("b");
     cluster.f1("a").see(session("k", 1));
     await().atMost(PATIENCE).until(() -> byMerit("b", "c").equals(List.of("b", "c")));

@@ -197,6 +197,7 @@ class QuorumLossRecoveryTest {
     cluster.lead("a");
     cluster.f1("a").see(session("k", 1));
     cluster.awaitCounts(1);
+    await().atMost(PATIENCE).until(cluster.node("a")::clearsAreReady);
     cluster.log.cut("b");
     cluster.log.cut("c");
     await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));

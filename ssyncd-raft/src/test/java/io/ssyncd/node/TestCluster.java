@@ -112,7 +112,7 @@ public final class TestCluster implements AutoCloseable {
 
   /** One that lets everything pass that all releases read. */
   public static UpgradeGate gate(ReplicatedLog log, SessionTable table) {
-    Members members = new Members(log, "a", Duration.ZERO, true, NodeConfig.CLOCK_LIMIT, any -> 0);
+    Members members = new Members(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     return new UpgradeGate(members, table, List.of());
   }
 

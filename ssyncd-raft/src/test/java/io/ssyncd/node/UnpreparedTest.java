@@ -63,11 +63,12 @@ class UnpreparedTest {
   void aFollowerSaysAtOnceWhatIsWrong_andTheOthersNameIt() throws Exception {
     start("a", "b", "c");
     cluster.lead("a");
-    assertThat(cluster.node("b").status().warnings()).isEmpty();
+    await().atMost(PATIENCE).until(() -> cluster.node("b").status().warnings().isEmpty());
     cluster.f1("b").unprepared = WHY;
-    assertThat(cluster.node("b").status().warnings()).containsExactly(WHY);
+    assertThat(cluster.node("b").status().warnings()).contains(WHY);
     await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.MEMBER_UNPREPARED));
     assertThat(cluster.node("a").status().warnings())
+        .filteredOn(warning -> warning.code().equals("member-unprepared"))
         .singleElement()
         .satisfies(
             warning ->

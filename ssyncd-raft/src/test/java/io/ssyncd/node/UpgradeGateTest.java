@@ -131,13 +131,7 @@ class UpgradeGateTest {
   /** As that member's own, but begun now. */
   private UpgradeGate gate(String member) {
     Members members =
-        new Members(
-            cluster.logs.get(member),
-            member,
-            Duration.ZERO,
-            true,
-            NodeConfig.CLOCK_LIMIT,
-            any -> 0);
+        new Members(cluster.logs.get(member), member, Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     return new UpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
   }
 

@@ -8,7 +8,6 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedCounters;
-import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -40,8 +39,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Which feeds are live, and their local ends: what the configuration names, and what operators
  * started, less what they stopped. Open on every member that is no witness, whoever leads. On the
- * node's thread, but for {@link #all}, {@link #isSecret}, {@link #health}, {@link #missing}, {@link
- * #warning} and where sessions are.
+ * node's thread, but for {@link #all}, {@link #isSecret}, {@link #missing}, {@link #warning} and
+ * where sessions are.
  */
 public final class Feeds implements HostRecords {
   /** How many feeds may be live on a node: each has threads and a connection. */
@@ -178,26 +177,9 @@ public final class Feeds implements HostRecords {
     return local == null ? otherwise : local.ask(question, otherwise);
   }
 
-  /** Which farms this host hears. */
-  public FarmHealth health() {
-    SortedMap<String, FarmHealth.Problem> problems = new TreeMap<>();
-    for (LocalFeed local : shown) {
-      FarmHealth.Problem why = local.feed().kind().isProxy() ? problem(local) : null;
-      if (why != null) {
-        problems.put(local.feed().name(), why);
-      }
-    }
-    return new FarmHealth(problems);
-  }
-
-  private static FarmHealth.@Nullable Problem problem(LocalFeed farm) {
-    if (farm.isDeaf()) {
-      return FarmHealth.Problem.DEAF;
-    }
-    if (farm.isAway()) {
-      return FarmHealth.Problem.AWAY;
-    }
-    return farm.unprepared() == null ? null : FarmHealth.Problem.UNPREPARED;
+  /** Returns whether a client has changed a session in one of this host's proxies lately. */
+  public boolean hasClients() {
+    return shown.stream().anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
   }
 
   /** What the last writes should have put in place and did not, in words; null if nothing. */

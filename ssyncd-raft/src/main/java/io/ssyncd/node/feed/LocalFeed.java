@@ -18,6 +18,7 @@ import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
@@ -65,6 +66,8 @@ public final class LocalFeed {
   private final FeedCounters counters;
   private final TaskQueue tasks;
   private final SinkHealth health;
+  private final Backlog backlog;
+  private final FeedReadiness readiness = new FeedReadiness(this);
 
   /** Its own: what fails behind another feed hides nothing of this one. */
   private final RepeatedFailure bugs = new RepeatedFailure();
@@ -107,6 +110,7 @@ public final class LocalFeed {
     this.tasks =
         new TaskQueue(feed.toString(), "ssyncd-write-" + feed.kind().word() + "-" + feed.name());
     this.health = new SinkHealth(feed);
+    this.backlog = new Backlog(feed);
   }
 
   public Feed feed() {
@@ -129,6 +133,15 @@ public final class LocalFeed {
 
   public SinkHealth health() {
     return health;
+  }
+
+  /** Only the node's thread may use the result. */
+  public FeedReadiness readiness() {
+    return readiness;
+  }
+
+  Backlog backlog() {
+    return backlog;
   }
 
   // ---- what blocks, one after the other ----
@@ -180,7 +193,19 @@ public final class LocalFeed {
     if (!order.fence().holds()) {
       throw new FencedException(feed + ": nothing was written: " + order.fence().why());
     }
-    return List.copyOf(end.sink().write(order));
+    // An operator's write of some scopes, and a dry run, leave the rest of the backlog.
+    if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
+      return List.copyOf(end.sink().write(order));
+    }
+    Backlog.Write write = backlog.started(System.nanoTime());
+    try {
+      List<ScopeReport> reports = List.copyOf(end.sink().write(order));
+      long records = reports.stream().mapToLong(ScopeReport::applied).sum();
+      backlog.succeeded(write, records, System.nanoTime());
+      return reports;
+    } finally {
+      backlog.ended();
+    }
   }
 
   /** A write that was ended early says how far it came; one that follows repairs the rest. */
@@ -300,6 +325,26 @@ public final class LocalFeed {
   /** An entry of the log changed these records; any, if there are none. */
   void changed(List<Mutation> mutations) {
     tell(end -> end.sink().changed(mutations));
+    long puts = 0;
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put && isOwn(put.session().key())) {
+        puts++;
+      }
+    }
+    backlog.changed(puts);
+  }
+
+  private boolean isOwn(SessionKey key) {
+    return key.kind() == feed.kind()
+        && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
+  }
+
+  /** Returns how many of the counted records belong in its sink. */
+  public long records(Map<Scope, Integer> counts) {
+    return counts.entrySet().stream()
+        .filter(each -> writes(each.getKey()))
+        .mapToLong(Map.Entry::getValue)
+        .sum();
   }
 
   /** Whether records of a scope go into its sink: its own, and those that it takes in. */
@@ -323,6 +368,10 @@ public final class LocalFeed {
             || System.nanoTime() - madeNanos >= FIRST_LINK.toNanos());
   }
 
+  boolean isConnected() {
+    return source().connected();
+  }
+
   /** Changes that its source has seen. */
   long events() {
     return source().events();
@@ -340,7 +389,11 @@ public final class LocalFeed {
 
   /** What others took from its sink, as a reload of the firewall does from the kernel's tables. */
   Set<Scope> emptied() {
-    return ask(end -> end.sink().emptied(), Set.of());
+    Set<Scope> emptied = ask(end -> end.sink().emptied(), Set.of());
+    if (!emptied.isEmpty()) {
+      backlog.lostContents();
+    }
+    return emptied;
   }
 
   /** Why its process would get nothing of what is replicated; null if it would. */
@@ -348,7 +401,7 @@ public final class LocalFeed {
     return ask(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
 
-  private boolean isUnwritten() {
+  boolean isUnwritten() {
     return ask(end -> end.sink().isUnwritten(), false);
   }
 
@@ -370,11 +423,7 @@ public final class LocalFeed {
     if (!health.isUnfinished()) {
       return null;
     }
-    long all =
-        table.counts().entrySet().stream()
-            .filter(each -> writes(each.getKey()))
-            .mapToLong(Map.Entry::getValue)
-            .sum();
+    long all = records(table.counts());
     OptionalLong left = ask(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
     return feed + " lacks " + count + " records";

@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
@@ -189,11 +190,8 @@ public final class SinkHealth {
 
   /** What the last write should have put in place and did not, in words; null if nothing. */
   public synchronized @Nullable String missing() {
-    SortedMap<String, Long> missing = new TreeMap<>();
-    if (state != SinkState.VERIFIED) {
-      reports.forEach(
-          report -> report.missing().forEach((reason, n) -> missing.merge(reason, n, Long::sum)));
-    }
+    SortedMap<String, Long> missing =
+        state == SinkState.VERIFIED ? new TreeMap<>() : missingByReason();
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
     return count == 0
         ? null
@@ -202,6 +200,36 @@ public final class SinkHealth {
             + count
             + " records that belong there: "
             + String.join(", ", missing.keySet());
+  }
+
+  synchronized SinkState state() {
+    return state;
+  }
+
+  /**
+   * Describes the records that this host could not place in its last write; null if there are none.
+   * A full table is left out, because the endpoint knows whether another member's is larger.
+   */
+  synchronized @Nullable String rejected() {
+    if (state != SinkState.PARTIAL) {
+      return null;
+    }
+    SortedMap<String, Long> missing = missingByReason();
+    missing.remove(Reason.TABLE_FULL.word());
+    long count = missing.values().stream().mapToLong(Long::longValue).sum();
+    return count == 0
+        ? null
+        : count
+            + " of its records could not be written ("
+            + String.join(", ", missing.keySet())
+            + ")";
+  }
+
+  private SortedMap<String, Long> missingByReason() {
+    SortedMap<String, Long> missing = new TreeMap<>();
+    reports.forEach(
+        report -> report.missing().forEach((reason, n) -> missing.merge(reason, n, Long::sum)));
+    return missing;
   }
 
   synchronized NodeStatus.SinkStatus status() {

@@ -1,15 +1,19 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -39,9 +43,17 @@ public final class UnwrittenRecords {
    * witness and takes over from nobody.
    */
   public @Nullable String text() {
-    if (witness) {
+    SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : counts();
+    if (left.isEmpty()) {
       return null;
     }
+    String named =
+        left.entrySet().stream().limit(MAX_NAMED).map(this::text).collect(Collectors.joining("; "));
+    int more = left.size() - MAX_NAMED;
+    return more > 0 ? named + "; and those of " + more + " more" : named;
+  }
+
+  private SortedMap<Feed, Integer> counts() {
     SortedMap<Feed, Integer> left = new TreeMap<>();
     table
         .counts()
@@ -51,13 +63,39 @@ public final class UnwrittenRecords {
                 left.merge(Feed.of(scope), count, Integer::sum);
               }
             });
-    if (left.isEmpty()) {
-      return null;
-    }
-    String named =
-        left.entrySet().stream().limit(MAX_NAMED).map(this::text).collect(Collectors.joining("; "));
-    int more = left.size() - MAX_NAMED;
-    return more > 0 ? named + "; and those of " + more + " more" : named;
+    return left;
+  }
+
+  /**
+   * Returns the readiness of the feeds whose records this member would not write, by subject. A
+   * kind that another member replicates and this one has not enabled is a mistake. A stopped feed
+   * and a farm that exists only on other hosts are deliberate.
+   *
+   * @param enabledElsewhere whether another member replicates a subject
+   */
+  public Map<String, Readiness> readiness(Predicate<String> enabledElsewhere) {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    counts()
+        .forEach(
+            (feed, count) -> {
+              String subject = Subjects.of(feed);
+              boolean stopped = table.stoppedFeeds().contains(feed);
+              boolean notEnabled =
+                  !stopped
+                      && feeds.configured().stream().noneMatch(own -> own.kind() == feed.kind());
+              String reason =
+                  stopped
+                      ? "an operator has stopped its replication"
+                      : notEnabled
+                          ? feed.kind().word() + " is not enabled on this member"
+                          : "this host does not have the farm";
+              boolean mistake = notEnabled && enabledElsewhere.test(subject);
+              subjects.put(
+                  subject,
+                  new Readiness(
+                      Readiness.Impact.STATE_LOST, reason, count, Duration.ZERO, !mistake));
+            });
+    return subjects;
   }
 
   private String text(Map.Entry<Feed, Integer> left) {

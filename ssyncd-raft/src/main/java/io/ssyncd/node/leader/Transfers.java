@@ -1,9 +1,11 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
@@ -12,8 +14,14 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.Successors;
+import io.ssyncd.node.readiness.HandoverPolicy;
+import io.ssyncd.node.readiness.Ranking;
 import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -21,18 +29,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands leadership on: by an operator's word from any thread; on the node's thread off a witness or
- * a node that is out of service, off a node whose Pound is dead, deaf or would refuse what is
- * replicated, and to the member that traffic comes to.
+ * Transfers leadership: at an operator's request, from any thread; and on the node's thread away
+ * from a witness, a member that is out of service or a leader that is not ready, and to the member
+ * that holds the VIP.
  */
 public final class Transfers {
   private static final Logger log = LoggerFactory.getLogger(Transfers.class);
-
-  /**
-   * The longest pause between two tries of a node that hears less to be rid of leadership; one that
-   * heard all for so long begins anew with the shortest.
-   */
-  private static final Duration MOST_SILENT_PAUSE = Duration.ofMinutes(1);
 
   /**
    * The address of a dead leader's host moves while another one is elected, so the first try often
@@ -56,6 +58,8 @@ public final class Transfers {
   private final NodeLoop loop;
   private final ReplicatedLog raft;
   private final Members members;
+  private final Successors successors;
+  private final HandoverPolicy policy;
   private final ClusterServices services;
   private final Backoff askPause;
   private boolean handingOn;
@@ -63,9 +67,7 @@ public final class Transfers {
   private @Nullable String elsewhere;
   private long notBefore = System.nanoTime();
   private volatile @Nullable Warning warning;
-  private final Backoff silentPause;
-  private volatile FarmHealth lastHealth = FarmHealth.GOOD;
-  private long healthSince = System.nanoTime();
+  private volatile MemberReadiness own = MemberReadiness.of(Map.of());
   private final long begunNanos = System.nanoTime();
   private volatile boolean outdone;
   private volatile @Nullable String better;
@@ -78,6 +80,7 @@ public final class Transfers {
       NodeLoop loop,
       ReplicatedLog raft,
       Members members,
+      Successors successors,
       ClusterServices services) {
     this.services = services;
     this.tuning = tuning;
@@ -87,7 +90,8 @@ public final class Transfers {
     this.loop = loop;
     this.raft = raft;
     this.members = members;
-    this.silentPause = new Backoff(tuning.transferPause(), MOST_SILENT_PAUSE);
+    this.successors = successors;
+    this.policy = new HandoverPolicy(tuning.noticeAge(), tuning.transferPause(), draws, begunNanos);
     this.askPause = new Backoff(FIRST_ASK_PAUSE, tuning.transferPause());
   }
 
@@ -120,15 +124,17 @@ public final class Transfers {
   /** To that member, or to the best one. From any thread. */
   public CompletableFuture<Void> to(@Nullable String member) {
     if (member == null) {
-      Optional<String> best = members.heir();
+      Optional<String> best = successors.best();
       if (best.isEmpty()) {
         return refused("no other member that could lead is in reach");
       }
-      // Where the address follows the leader it would hand leadership back, and nobody would serve
-      // meanwhile. Elsewhere its Pound may be one that is started once it leads.
-      boolean back = draws && raft.status().role() == Role.LEADER;
-      Optional<String> lacks = back ? members.lacks(best.get(), lastHealth) : Optional.empty();
-      return lacks.isPresent() ? refused(lacks.get()) : services.transfer(raft, best.get());
+      // If the VIP follows the leader, a member that serves less would hand leadership back after
+      // an outage. Otherwise its proxy may be one that starts on promotion.
+      MemberReadiness its = members.find(best.get()).map(Members.Known::readiness).orElse(own);
+      if (draws && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
+        return refused(best.get() + " cannot serve (" + its.describe() + ")");
+      }
+      return services.transfer(raft, best.get());
     }
     Optional<LogMember> heir =
         raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
@@ -160,7 +166,7 @@ public final class Transfers {
     if (!leads) {
       warning = null;
     } else if (!handingOn && System.nanoTime() - notBefore >= 0) {
-      Optional<String> heir = members.heir();
+      Optional<String> heir = successors.best();
       if (heir.isPresent()) {
         handOn(heir.get(), tuning.transferPause());
       } else {
@@ -179,16 +185,15 @@ public final class Transfers {
    * Leadership follows traffic.
    *
    * @param away whether this node leads, is done with its sinks, and traffic does not come here
-   * @param health what this node hears
    */
-  public void tickVip(boolean away, FarmHealth health) {
+  public void tickVip(boolean away, MemberReadiness readiness) {
     if (!away) {
       elsewhere = null;
       warning = null;
       return;
     }
     long now = System.nanoTime();
-    String holder = members.holderOfVip(health).orElse(null);
+    String holder = successors.vipHolder(readiness).orElse(null);
     if (holder == null || !holder.equals(elsewhere)) {
       elsewhere = holder;
       elsewhereSince = now;
@@ -207,59 +212,45 @@ public final class Transfers {
     }
   }
 
-  /**
-   * A leader that cannot hear or write a Pound lets a member lead that can. Not before what the
-   * others last told is younger than what this node found out, by when a worker that was killed is
-   * back; and less often each time, should a Pound fail again and again. Where clients would stay
-   * here only for a deaf one.
-   *
-   * @param leads whether this node leads
-   * @param health what it hears
-   */
-  public void tickSilent(boolean leads, FarmHealth health) {
+  /** Hands leadership to a better member if this one leads and is not ready. */
+  public void tickReadiness(boolean leads, MemberReadiness readiness) {
     long now = System.nanoTime();
-    if (!health.equals(lastHealth)) {
-      lastHealth = health;
-      healthSince = now;
-    }
-    if (health.problems().isEmpty() || !draws && !health.isDeaf()) {
+    own = readiness;
+    policy.observe(readiness, leads, now);
+    if (readiness.problems().isEmpty()) {
       outdone = false;
       better = null;
       succeeded = false;
       deafWarning = null;
-      if (now - healthSince >= MOST_SILENT_PAUSE.toNanos()) {
-        silentPause.reset();
-      }
       return;
     }
-    String best = members.betterHealth(health, raft.status()).orElse(null);
-    better = best;
-    if (now - healthSince < tuning.noticeAge().toNanos()) {
-      return;
-    }
-    outdone = now - begunNanos >= FIRST_LINK.toNanos() && members.anyServesMore(health);
-    String heir = leads ? best : null;
-    succeeded = heir != null;
-    warnOfDeaf(leads && health.isDeaf(), health, heir);
-    if (heir != null && !handingOn && now - notBefore >= 0) {
-      log.warn("{}", health);
-      handOn(heir, silentPause.next());
+    LogStatus status = raft.status();
+    better = successors.bestWhere(policy::wouldYieldTo, status).orElse(null);
+    outdone = now - begunNanos >= FIRST_LINK.toNanos() && successors.any(policy::isOutdoneBy);
+    String successor = leads ? successors.bestWhere(policy::isDueTo, status).orElse(null) : null;
+    succeeded = successor != null;
+    warnOfDeaf(leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
+    if (successor != null && !handingOn && now - notBefore >= 0) {
+      log.warn(
+          "This leader is not ready ({}). {} is better prepared.", readiness.describe(), successor);
+      handOn(successor, policy.handoverStarted());
     }
   }
 
-  private void warnOfDeaf(boolean deafLeads, FarmHealth health, @Nullable String heir) {
-    if (!deafLeads) {
+  private void warnOfDeaf(List<String> farms) {
+    if (farms.isEmpty()) {
       deafWarning = null;
       return;
     }
+    String successor = better;
     Warning found =
-        WarningCode.DEAF_LEADS.with(
-            "this node leads, but the Pound of "
-                + health.deafFarms()
-                + " tells of no session, and none is collected from it: "
-                + (heir == null
-                    ? "no other member that could lead hears more; that Pound needs another worker"
-                    : heir + " is to lead"));
+        WarningCatalogue.DEAF_LEADS.with(
+            "This member leads, but the Pound of "
+                + String.join(", ", farms)
+                + " reports no sessions, so none are replicated. "
+                + (successor == null
+                    ? "No other member is better prepared."
+                    : successor + " will take over."));
     if (!found.equals(deafWarning)) {
       log.warn("{}", found.text());
     }

@@ -7,6 +7,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.admin.Commands;
@@ -39,17 +40,21 @@ import io.ssyncd.node.leader.LeaderTermParts;
 import io.ssyncd.node.leader.LeaseKeeper;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.QuorumLossRecovery;
+import io.ssyncd.node.leader.TransferChecks;
 import io.ssyncd.node.leader.TransferDelay;
 import io.ssyncd.node.leader.Transfers;
 import io.ssyncd.node.leader.VipLeadershipFollower;
 import io.ssyncd.node.members.Digests;
 import io.ssyncd.node.members.MemberDifferences;
 import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.Successors;
 import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.readiness.ReadinessLog;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.status.Announcer;
 import io.ssyncd.node.status.Changes;
 import io.ssyncd.node.status.LeaderChanges;
+import io.ssyncd.node.status.ReadinessMonitor;
 import io.ssyncd.node.status.StatusView;
 import io.ssyncd.node.status.TrackPolicy;
 import io.ssyncd.node.status.TrackUpdater;
@@ -88,6 +93,10 @@ public final class NodeParts {
   final Announcer announcer;
   final TrackUpdater track;
   final Members members;
+  final Successors successors;
+  final ReadinessMonitor readiness;
+  final ReadinessLog readinessLog = new ReadinessLog();
+  public final TransferChecks transferChecks;
   final UpgradeGate gate;
   final ClusterServices services;
   public final Digests digests;
@@ -156,24 +165,18 @@ public final class NodeParts {
             new FeedNews());
     this.traffic =
         new Traffic(config, host, threads.watch(), () -> loop.execute(this::trafficMoved));
-    this.members =
-        new Members(
-            raft,
-            config.name(),
-            tuning.noticeAge(),
-            addressFollows(config),
-            config.clockLimit(),
-            services::lag);
+    this.members = new Members(raft, config.name(), tuning.noticeAge(), config.clockLimit());
+    this.successors = new Successors(members, config.name(), addressFollows(config), services::lag);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.recordsClock = new RecordsClock(HostClock.system(), this::recordsMoved);
     TableView toWrite = new RecordsInOwnTime(table, recordsClock::aheadMs);
-    raft.preferHeirs(members.merit());
+    raft.preferHeirs(successors.merit());
     this.purgedFiles = new PurgedFiles(raft);
     this.purges = new Purges(config, raft, table, proposer, members, purgedFiles);
     this.digests = new Digests(proposer, table, members, loop, tuning, config.digestEvery());
     this.snapshots = new Snapshots(config, limits, table, proposer);
-    this.transfers = new Transfers(config, tuning, loop, raft, members, services);
+    this.transfers = new Transfers(config, tuning, loop, raft, members, successors, services);
     this.vipFollower = new VipLeadershipFollower(config, tuning, transfers);
     this.leaderTerms =
         new LeaderTermParts(
@@ -226,6 +229,30 @@ public final class NodeParts {
     this.transferDelay =
         new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
     this.unwritten = new UnwrittenRecords(config, table, feeds);
+    this.readiness =
+        new ReadinessMonitor(
+            config,
+            new ReadinessMonitor.Inputs(
+                raft,
+                table,
+                limits,
+                feeds,
+                unwritten,
+                services,
+                members,
+                promotion::view,
+                traffic::vip,
+                this::vipReadiness,
+                outOfService::is,
+                clears::isReady));
+    this.transferChecks =
+        new TransferChecks(
+            config.name(),
+            raft,
+            members,
+            successors,
+            readiness::own,
+            () -> traffic.vip().holds() || feeds.hasClients());
     this.track =
         new TrackUpdater(
             config,
@@ -250,9 +277,8 @@ public final class NodeParts {
             gate,
             services,
             recovery::hasUncommittedChanges,
-            outOfService,
             purgedFiles,
-            track::value);
+            readiness);
     this.changes =
         new Changes(
             raft,
@@ -277,6 +303,7 @@ public final class NodeParts {
             promotion,
             feeds,
             members,
+            readiness,
             gate,
             digests,
             limits,
@@ -304,6 +331,7 @@ public final class NodeParts {
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> again) {
     named = next.log();
     limits.exchange(next.limits());
+    readiness.reconfigure(next);
     threads
         .node()
         .execute(
@@ -321,6 +349,12 @@ public final class NodeParts {
   }
 
   // ---- what a part tells of one that is made after it ----
+
+  private Readiness vipReadiness() {
+    return traffic.isRefused(track.value())
+        ? Readiness.unavailable("keepalived refuses the VIP on this host")
+        : Readiness.READY;
+  }
 
   private void trafficMoved() {
     ticks.trafficMoved();

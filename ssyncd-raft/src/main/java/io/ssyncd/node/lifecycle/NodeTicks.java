@@ -2,6 +2,7 @@ package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
@@ -10,7 +11,6 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
@@ -134,6 +134,7 @@ public final class NodeTicks {
   void stateChanged() {
     parts.changes.look();
     lookAtLeader(parts.raft.status());
+    parts.readiness.update();
     parts.track.updateTrack();
     parts.announcer.publish();
   }
@@ -153,21 +154,22 @@ public final class NodeTicks {
     Promotion promotion = parts.promotion;
     parts.lease.tick(now, promotion.leaderTerm());
     promotion.tick(now, vip.here());
+    parts.readiness.update();
+    MemberReadiness readiness = parts.readiness.own();
     if (parts.config.witness()) {
       parts.transfers.tickAside(promotion.leads());
     } else if (parts.outOfService.is()) {
-      parts.transfers.tickSilent(false, parts.announcer.health());
+      parts.transfers.tickReadiness(false, readiness);
       parts.transfers.tickAside(promotion.leads());
     } else {
-      FarmHealth health = parts.announcer.health();
-      parts.transfers.tickVip(leadsAway(), health);
-      parts.transfers.tickSilent(promotion.leads(), health);
+      parts.transfers.tickVip(leadsAway(), readiness);
+      parts.transfers.tickReadiness(promotion.leads(), readiness);
       if (!closing) {
         parts.vipFollower.tick(now, vip.holds());
         parts.recovery.tick(
             now,
             promotion.view(),
-            parts.members.isBetter(now.leader(), health),
+            parts.successors.losesLess(now.leader(), readiness),
             parts.track.wrote(),
             this::committed);
       }
@@ -217,6 +219,7 @@ public final class NodeTicks {
       learnMaintenance();
     }
     parts.announcer.publish();
+    parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
     parts.digests.tick(leads);
     parts.diffs.tick();
   }

@@ -1,157 +1,108 @@
 package io.ssyncd.node.members;
 
-import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Kind;
 import java.util.Collections;
-import java.util.Set;
+import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /**
- * Which of its farms a member would not serve, hear or write if it led, and why. Members are
- * compared by these sets: who has all Pounds that another has, and more, is the better one to lead;
- * if they have the same, who hears and could write all that the other does, and more. A deaf Pound
- * and one that would refuse the sessions are alike: moving from one to the other would cost those
- * that are served now. So no two members are each better than the other, and leadership does not go
- * to and fro.
+ * A member's problems in the form that release 1.0.0 sends and understands. Every notice carries it
+ * beside the {@link MemberReadiness}, so that clusters can be upgraded member by member.
  *
- * @param problems why a farm is not heard, by its name; the others are
+ * @param problems by farm. Other subjects have a slash in their names, which no farm has.
  */
 public record FarmHealth(SortedMap<String, Problem> problems) {
-  /**
-   * Stands for the address that traffic comes to, where this host cannot have it. No farm has a
-   * slash in its name.
-   */
-  static final String ADDRESS = "the address/";
 
-  /**
-   * Stands for the host itself, where an operator has taken it out of service. A release that does
-   * not know this takes such a member for a bad one to lead, as it should.
-   */
-  private static final String SERVICE = "its service/";
+  static final String VIP = "the address/";
+  private static final String MAINTENANCE = "its service/";
+  private static final String OTHER_PREFIX = "/";
+  private static final String FARM_PREFIX = Kind.HTTP.word() + " ";
 
-  /** Begins what a state machine beside the table lacks. */
-  private static final String LACKS = "/";
-
-  /** Nothing is wrong. */
+  /** No problems. */
   public static final FarmHealth GOOD = new FarmHealth(Collections.emptySortedMap());
 
   public FarmHealth {
     problems = Collections.unmodifiableSortedMap(new TreeMap<>(problems));
   }
 
-  /** Why what happens in a farm's Pound is not heard. */
+  /** The ordinals are sent to other members. */
   public enum Problem {
-    /** Its Pound, or its link to it, is not there; that may pass by itself. */
+    /** The proxy is not reachable, or the subject is unavailable for another reason. */
     AWAY,
-    /** Its Pound takes sessions and tells of none, until somebody restarts it. */
+    /** The proxy accepts sessions, but reports none. */
     DEAF,
-    /** It could be heard, but would get nothing of what is replicated; see {@link Endpoint}. */
+    /** The proxy would refuse replicated sessions. */
     UNPREPARED
   }
 
-  /** Whether it has a Pound that is deaf. */
-  public boolean isDeaf() {
-    return problems.containsValue(Problem.DEAF);
+  /** Returns the part of a member's readiness that 1.0.0 can express. */
+  public static FarmHealth of(MemberReadiness readiness) {
+    SortedMap<String, Problem> problems = new TreeMap<>();
+    readiness
+        .without(MemberReadiness.CLUSTER)
+        .subjects()
+        .forEach(
+            (subject, its) -> {
+              boolean farm = subject.startsWith(FARM_PREFIX);
+              if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
+                problems.put(name(subject), Problem.AWAY);
+              } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
+                boolean deaf = its.impact() == Readiness.Impact.NOT_REPLICATED;
+                problems.put(name(subject), deaf ? Problem.DEAF : Problem.UNPREPARED);
+              }
+            });
+    return new FarmHealth(problems);
   }
 
-  /** The same of a host that cannot have the address. */
-  public FarmHealth withoutAddress() {
-    return without(ADDRESS);
+  private static String name(String subject) {
+    return switch (subject) {
+      case MemberReadiness.VIP -> VIP;
+      case MemberReadiness.MAINTENANCE -> MAINTENANCE;
+      default ->
+          subject.startsWith(FARM_PREFIX)
+              ? subject.substring(FARM_PREFIX.length())
+              : OTHER_PREFIX + subject;
+    };
   }
 
-  /** The same of a host that is out of service. */
-  public FarmHealth outOfService() {
-    return without(SERVICE);
+  /** Returns the readiness of a 1.0.0 member that reports these problems. */
+  MemberReadiness toReadiness() {
+    SortedMap<String, Readiness> subjects = new TreeMap<>();
+    problems.forEach(
+        (name, problem) -> {
+          if (name.equals(VIP)) {
+            subjects.put(MemberReadiness.VIP, Readiness.unavailable("keepalived refuses the VIP"));
+          } else if (name.equals(MAINTENANCE)) {
+            subjects.put(
+                MemberReadiness.MAINTENANCE,
+                Readiness.unavailable("an operator has taken it out of service"));
+          } else if (name.startsWith(OTHER_PREFIX)) {
+            subjects.put(
+                name.substring(OTHER_PREFIX.length()), Readiness.unavailable("it cannot go live"));
+          } else {
+            subjects.put(FARM_PREFIX + name, ofFarm(problem));
+          }
+        });
+    return new MemberReadiness(subjects, false);
   }
 
-  /** The same of a host that could not serve something else than a farm. */
-  public FarmHealth lacking(String what) {
-    return without(LACKS + what);
+  private static Readiness ofFarm(Problem problem) {
+    return switch (problem) {
+      case AWAY -> Readiness.unavailable("its proxy is not reachable");
+      case DEAF -> Readiness.mute("its proxy reports no sessions");
+      case UNPREPARED -> Readiness.notReady("its proxy would refuse sessions");
+    };
   }
 
-  private FarmHealth without(String what) {
-    SortedMap<String, Problem> more = new TreeMap<>(problems);
-    more.put(what, Problem.AWAY);
-    return new FarmHealth(more);
-  }
-
-  /** Whether an operator has taken that host out of service. */
-  boolean isOutOfService() {
-    return problems.containsKey(SERVICE);
-  }
-
-  /** Whether it is the better one to lead. */
-  boolean isBetterThan(FarmHealth other) {
-    return servesMoreThan(other)
-        || away().equals(other.away()) && isLess(problems.keySet(), other.problems.keySet());
-  }
-
-  /** Whether it has all Pounds that the other has, and at least one more; deaf ones serve. */
-  boolean servesMoreThan(FarmHealth other) {
-    return isLess(away(), other.away());
-  }
-
-  private Set<String> away() {
-    Set<String> away = new TreeSet<>(problems.keySet());
-    away.removeIf(farm -> problems.get(farm) != Problem.AWAY);
-    return away;
-  }
-
-  private static boolean isLess(Set<String> some, Set<String> others) {
-    return some.size() < others.size() && others.containsAll(some);
-  }
-
-  @Override
-  public String toString() {
-    return problems.isEmpty()
-        ? "every Pound is heard"
-        : problems.entrySet().stream()
-            .map(each -> text(each.getKey(), each.getValue()))
-            .collect(Collectors.joining("; "));
-  }
-
-  private static String text(String farm, Problem why) {
-    if (farm.equals(ADDRESS)) {
-      return "keepalived would rather not have the address here";
-    }
-    if (farm.startsWith(LACKS)) {
-      return farm.substring(LACKS.length()) + " could not go live";
-    }
-    if (farm.equals(SERVICE)) {
-      return "this host is out of service";
-    }
-    return "the Pound of "
-        + farm
-        + switch (why) {
-          case AWAY -> " is not in reach";
-          case DEAF -> " is deaf";
-          case UNPREPARED -> " would refuse what is replicated";
-        };
-  }
-
-  /** Of how many farms that is so. */
-  int count(Problem why) {
-    return Collections.frequency(problems.values(), why);
-  }
-
-  /** The farms whose Pounds are deaf, for people. */
-  public String deafFarms() {
-    return farms(Problem.DEAF);
-  }
-
-  /** The farms whose Pounds would get nothing of what is replicated, for people. */
-  String unpreparedFarms() {
-    return farms(Problem.UNPREPARED);
-  }
-
-  private String farms(Problem why) {
-    return String.join(
-        ", ",
-        problems.entrySet().stream()
-            .filter(farm -> farm.getValue() == why)
-            .map(java.util.Map.Entry::getKey)
-            .toList());
+  /** Returns the farms that have this problem. */
+  public List<String> farms(Problem problem) {
+    return problems.entrySet().stream()
+        .filter(farm -> farm.getValue() == problem)
+        .map(Map.Entry::getKey)
+        .toList();
   }
 }

@@ -1,7 +1,9 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.readiness.ReadinessLog;
 import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
@@ -74,12 +76,33 @@ record MemberWarnings(
     refused().forEach(all::add);
     vipTwice().ifPresent(all::add);
     all.addAll(configurations());
+    members.forEach(member -> notReady(member, all));
     return all;
+  }
+
+  /** Members of 1.0.0 raise only the warnings that they raised in that release. */
+  private static void notReady(NodeStatus.MemberStatus member, List<Warning> to) {
+    MemberReadiness readiness = member.readiness();
+    if (readiness == null || !readiness.reported()) {
+      return;
+    }
+    readiness
+        .without(MemberReadiness.MAINTENANCE)
+        .problems()
+        .forEach(
+            (subject, its) ->
+                to.add(
+                    WarningCatalogue.NOT_READY.with(
+                        ReadinessLog.sentence(member.name(), subject, its),
+                        WarningField.MEMBER.is(member.name()),
+                        WarningField.SUBJECT.is(subject),
+                        WarningField.STATE.is(its.state().word()),
+                        WarningField.IMPACT.is(its.impact().word()))));
   }
 
   private Stream<Warning> outOfService(List<NodeStatus.MemberStatus> members) {
     return told.stream()
-        .filter(known -> Members.health(known).isOutOfService())
+        .filter(known -> known.readiness().isOutOfService())
         .map(
             known ->
                 WarningCatalogue.OUT_OF_SERVICE.with(
@@ -103,13 +126,13 @@ record MemberWarnings(
   private Stream<Warning> unprepared() {
     return told.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> !Members.health(known).unpreparedFarms().isEmpty())
+        .filter(known -> !known.health().farms(FarmHealth.Problem.UNPREPARED).isEmpty())
         .map(
             known ->
                 WarningCatalogue.MEMBER_UNPREPARED.with(
                     known.member().name()
                         + " would refuse sessions of "
-                        + Members.health(known).unpreparedFarms()
+                        + String.join(", ", known.health().farms(FarmHealth.Problem.UNPREPARED))
                         + " if it took over now, and their clients would get new backends: mostly"
                         + " a restart of that Pound mends it, while another member serves; its own"
                         + " status says why",
@@ -119,7 +142,7 @@ record MemberWarnings(
   private Stream<Warning> refused() {
     return told.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> Members.health(known).problems().containsKey(FarmHealth.ADDRESS))
+        .filter(known -> known.health().problems().containsKey(FarmHealth.VIP))
         .map(
             known ->
                 WarningCatalogue.VIP_REFUSED.with(
@@ -133,7 +156,7 @@ record MemberWarnings(
   private Optional<Warning> vipTwice() {
     List<String> holders =
         told.stream()
-            .filter(known -> known.member().reachable() && Members.holdsVip(known))
+            .filter(known -> known.member().reachable() && known.holdsVip())
             .map(known -> known.member().name())
             .sorted()
             .toList();

@@ -5,22 +5,23 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,9 +46,7 @@ public final class Members {
   private final ReplicatedLog raft;
   private final String self;
   private final Duration noticeAge;
-  private final boolean addressFollows;
   private final Duration clockLimit;
-  private final ToLongFunction<String> lag;
   private final Deque<Sample> samples = new ArrayDeque<>();
   private @Nullable String lastLeader;
   private long ledNanos;
@@ -56,26 +55,43 @@ public final class Members {
   private record Sample(long atNanos, long index) {}
 
   /** A member with what it told. */
-  public record Known(LogMember member, @Nullable Notice notice) {}
+  public record Known(LogMember member, @Nullable Notice notice) {
+
+    private static final MemberReadiness SILENT =
+        MemberReadiness.of(
+            Map.of(
+                MemberReadiness.DAEMON,
+                Readiness.catchingUp("it has not reported its state yet", 0, Duration.ZERO)));
+
+    static Known of(LogMember member) {
+      return new Known(member, NoticeCodec.decode(member.notice()));
+    }
+
+    public String name() {
+      return member.name();
+    }
+
+    /** Returns what the member last reported, even if it is unreachable now. */
+    public MemberReadiness readiness() {
+      return notice == null ? SILENT : notice.readiness();
+    }
+
+    public boolean holdsVip() {
+      return notice != null && notice.holdsVip();
+    }
+
+    FarmHealth health() {
+      return notice == null ? FarmHealth.GOOD : notice.health();
+    }
+  }
 
   /**
-   * @param addressFollows whether the address that traffic comes to goes where leadership goes, as
-   *     far as this node knows; else leadership has to stay where the address is
-   * @param clockLimit beyond it a member's clock is warned of
-   * @param lag how far a member is behind in what is kept beside the table
+   * @param clockLimit a larger clock offset of a member raises a warning
    */
-  public Members(
-      ReplicatedLog raft,
-      String self,
-      Duration noticeAge,
-      boolean addressFollows,
-      Duration clockLimit,
-      ToLongFunction<String> lag) {
-    this.lag = lag;
+  public Members(ReplicatedLog raft, String self, Duration noticeAge, Duration clockLimit) {
     this.raft = raft;
     this.self = self;
     this.noticeAge = noticeAge;
-    this.addressFollows = addressFollows;
     this.clockLimit = clockLimit;
   }
 
@@ -92,27 +108,73 @@ public final class Members {
     }
   }
 
-  /** Whether it led until a moment ago: it may be dead, which nobody can know yet. */
-  private synchronized boolean isDoubted(Known known) {
-    return known.member().name().equals(lastLeader)
-        && System.nanoTime() - ledNanos < DOUBTED.toNanos();
+  /** Returns whether a member led until a moment ago. It may be dead and still seem reachable. */
+  synchronized boolean ledRecently(String member) {
+    return member.equals(lastLeader) && System.nanoTime() - ledNanos < DOUBTED.toNanos();
   }
 
   /** All members with their notices. */
   public List<Known> known() {
-    return raft.members().stream().map(Members::known).toList();
+    return raft.members().stream().map(Known::of).toList();
+  }
+
+  /** Returns the member of that name, if there is one. */
+  public Optional<Known> find(@Nullable String name) {
+    return raft.members().stream()
+        .filter(member -> member.name().equals(name))
+        .findFirst()
+        .map(Known::of);
   }
 
   /**
    * All members for the status.
    *
    * @param own where this node's promotion stands
+   * @param ownReadiness this member's readiness, which is newer than its notice
    */
-  public List<NodeStatus.MemberStatus> status(LogStatus status, NodeState own) {
-    return known().stream().map(known -> status(known, status, own)).toList();
+  public List<NodeStatus.MemberStatus> status(
+      LogStatus status, NodeState own, MemberReadiness ownReadiness) {
+    List<Known> all = known();
+    Map<String, MemberReadiness> readiness = readiness(all, ownReadiness);
+    return all.stream()
+        .map(known -> status(known, status, own, readiness.get(known.name())))
+        .toList();
   }
 
-  private NodeStatus.MemberStatus status(Known known, LogStatus status, @Nullable NodeState own) {
+  /** Returns the readiness of each reachable member, as operators see it. */
+  public Map<String, MemberReadiness> readiness(MemberReadiness own) {
+    return readiness(known(), own);
+  }
+
+  private Map<String, MemberReadiness> readiness(List<Known> all, MemberReadiness own) {
+    boolean allReachable = all.stream().allMatch(known -> known.member().reachable());
+    Map<String, MemberReadiness> readiness = new TreeMap<>();
+    for (Known known : all) {
+      if (known.name().equals(self) || known.member().reachable()) {
+        MemberReadiness its = known.name().equals(self) ? own : known.readiness();
+        // A member that is down has its own warning, so the others need not repeat that.
+        boolean repeats =
+            !allReachable && its.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
+        readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
+      }
+    }
+    return readiness;
+  }
+
+  /** Returns whether another member is ready for a subject, or is catching up on it. */
+  public boolean isEnabledElsewhere(String subject) {
+    return known().stream()
+        .filter(known -> !known.name().equals(self))
+        .map(known -> known.readiness().subjects().get(subject))
+        .anyMatch(its -> its != null && its.state() != Readiness.State.NOT_READY);
+  }
+
+  boolean isBehind(Known known, LogStatus status) {
+    return behind(status(known, status, null, null));
+  }
+
+  private NodeStatus.MemberStatus status(
+      Known known, LogStatus status, @Nullable NodeState own, @Nullable MemberReadiness readiness) {
     LogMember member = known.member();
     boolean mine = member.name().equals(self);
     Long applied = null;
@@ -139,7 +201,8 @@ public final class Members {
         lagMs,
         member.clock() == null ? null : ms(member.clock().ahead()),
         member.clock() == null ? null : ms(member.clock().error()),
-        mine ? own : stateOf(known));
+        mine ? own : stateOf(known),
+        readiness);
   }
 
   private static @Nullable NodeState stateOf(Known known) {
@@ -207,7 +270,7 @@ public final class Members {
                     known.member().name().equals(self),
                     known.member().witness(),
                     known.member().reachable(),
-                    holdsVip(known)))
+                    known.holdsVip()))
         .toList();
   }
 
@@ -263,94 +326,12 @@ public final class Members {
     return answer > voters.size() / 2;
   }
 
-  /**
-   * The reachable member to lead instead of this one: no witness, none that is out of service, the
-   * one that hears and could write most Pounds, traffic's, the furthest.
-   */
-  public Optional<String> heir() {
-    return known().stream().filter(this::isHeir).max(byMerit()).map(known -> known.member().name());
-  }
-
-  /** The same order for the log: the better member to lead is the greater one. */
-  public Comparator<LogMember> merit() {
-    return Comparator.comparing(Members::known, byMerit());
-  }
-
-  private static Known known(LogMember member) {
-    return new Known(member, NoticeCodec.decode(member.notice()));
-  }
-
-  private Comparator<Known> byMerit() {
-    // Where all else is the same a Pound that refuses is better than a deaf one: its new sessions
-    // are kept.
-    Comparator<Known> hears =
-        Comparator.<Known>comparingInt(known -> -health(known).count(FarmHealth.Problem.AWAY))
-            .thenComparingInt(known -> -health(known).problems().size())
-            .thenComparingInt(known -> health(known).count(FarmHealth.Problem.UNPREPARED));
-    Comparator<Known> traffic = Comparator.comparing(Members::holdsVip);
-    return Comparator.comparing((Known known) -> !health(known).isOutOfService())
-        .thenComparing(known -> !isDoubted(known))
-        .thenComparing(addressFollows ? hears.thenComparing(traffic) : traffic.thenComparing(hears))
-        .thenComparingLong(known -> -lag.applyAsLong(known.member().name()))
-        .thenComparing(known -> known.notice() == null ? 0 : known.notice().appliedIndex())
-        .thenComparing(known -> known.member().name(), Comparator.reverseOrder());
-  }
-
-  /**
-   * The member to lead instead of this one because it hears more: in reach, no witness, not behind,
-   * and traffic comes to it or will.
-   */
-  public Optional<String> betterHealth(FarmHealth own, LogStatus status) {
-    return known().stream()
-        .filter(known -> isHeir(known) && known.notice() != null)
-        .filter(known -> health(known).isBetterThan(own) && !isDoubted(known))
-        .filter(known -> addressFollows || holdsVip(known))
-        .filter(known -> !behind(status(known, status, null)))
-        .max(byMerit())
-        .map(known -> known.member().name());
-  }
-
-  /** Whether that member is another one, and hears all that this one does, and more. */
-  public boolean isBetter(@Nullable String member, FarmHealth own) {
-    // What this one told last may be of a time when it heard more.
-    return !self.equals(member)
-        && known().stream()
-            .filter(known -> known.member().name().equals(member) && known.notice() != null)
-            .anyMatch(known -> health(known).isBetterThan(own));
-  }
-
-  /** What keeps a member from serving as much as this one does; empty if nothing is known to. */
-  public Optional<String> lacks(String member, FarmHealth own) {
-    return known().stream()
-        .filter(known -> known.member().name().equals(member))
-        .filter(known -> own.servesMoreThan(health(known)))
-        .map(known -> member + " cannot serve: there, " + health(known))
-        .findFirst();
-  }
-
-  /** Whether another member has all Pounds that this one has, and one more. */
-  public boolean anyServesMore(FarmHealth own) {
-    return known().stream()
-        .filter(known -> isHeir(known) && known.notice() != null)
-        .anyMatch(known -> health(known).servesMoreThan(own));
-  }
-
-  /**
-   * The reachable member that says that traffic comes to it. Not one that would hand leadership
-   * back for the sake of its health while the address can follow.
-   */
-  public Optional<String> holderOfVip(FarmHealth own) {
-    return known().stream()
-        .filter(known -> isHeir(known) && holdsVip(known))
-        .filter(known -> !addressFollows || !own.isBetterThan(health(known)))
-        .map(known -> known.member().name())
-        .findFirst();
-  }
-
   /** Whether a member in reach served without a majority, and may bring something. */
   public boolean anyServedAlone() {
     return known().stream()
-        .anyMatch(known -> isHeir(known) && known.notice() != null && known.notice().servedAlone());
+        .anyMatch(
+            known ->
+                couldLeadInstead(known) && known.notice() != null && known.notice().servedAlone());
   }
 
   /**
@@ -364,27 +345,19 @@ public final class Members {
         .toList();
   }
 
-  static FarmHealth health(Known known) {
-    return known.notice() == null ? FarmHealth.GOOD : known.notice().health();
-  }
-
-  private boolean isHeir(Known known) {
+  /** Returns whether a member is another reachable voter that is no witness and is in service. */
+  boolean couldLeadInstead(Known known) {
     LogMember member = known.member();
     return !member.name().equals(self)
         && !member.witness()
         && member.voter()
         && member.reachable()
-        && !health(known).isOutOfService();
+        && !known.readiness().isOutOfService();
   }
 
-  /** Whether that member says that an operator has taken it out of service. */
+  /** Returns whether an operator has taken the member out of service. */
   public boolean isOutOfService(String member) {
-    return known().stream()
-        .anyMatch(known -> known.member().name().equals(member) && health(known).isOutOfService());
-  }
-
-  static boolean holdsVip(Known known) {
-    return known.notice() != null && known.notice().holdsVip();
+    return find(member).filter(known -> known.readiness().isOutOfService()).isPresent();
   }
 
   /** What an operator should know of the members. */

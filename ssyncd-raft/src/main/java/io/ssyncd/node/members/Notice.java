@@ -1,6 +1,7 @@
 package io.ssyncd.node.members;
 
 import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param servedAlone whether it served without a majority and may hold what the cluster does not
  *     know
  * @param startedMs when its process started, wall-clock milliseconds since 1970
- * @param health which of its farms' Pounds it does not hear
+ * @param health its problems in the form of release 1.0.0
  * @param configurations digests of its farms' configurations, by farm
  * @param purged index of the end of the newest purge of which its files hold nothing any more; 0 if
  *     there was none
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param maintenance what operators switched off or on in the processes that it collects from, by
  *     farm, see {@link Endpoint#maintenance}
  * @param services what the state machines beside the table tell those of the others, by code
+ * @param readiness what a failover to it would cost
  */
 public record Notice(
     long appliedIndex,
@@ -43,7 +45,39 @@ public record Notice(
     @Nullable Marked marked,
     Set<Integer> reads,
     SortedMap<String, Bytes> maintenance,
-    SortedMap<Integer, Bytes> services) {
+    SortedMap<Integer, Bytes> services,
+    MemberReadiness readiness) {
+
+  /** Creates the notice of a 1.0.0 member, whose readiness follows from its health. */
+  public Notice(
+      long appliedIndex,
+      NodeState state,
+      boolean holdsVip,
+      boolean servedAlone,
+      long startedMs,
+      FarmHealth health,
+      SortedMap<String, String> configurations,
+      long purged,
+      @Nullable Marked marked,
+      Set<Integer> reads,
+      SortedMap<String, Bytes> maintenance,
+      SortedMap<Integer, Bytes> services) {
+    this(
+        appliedIndex,
+        state,
+        holdsVip,
+        servedAlone,
+        startedMs,
+        health,
+        configurations,
+        purged,
+        marked,
+        reads,
+        maintenance,
+        services,
+        health.toReadiness());
+  }
+
   public Notice {
     reads = Collections.unmodifiableSet(new TreeSet<>(reads));
     services = Collections.unmodifiableSortedMap(new TreeMap<>(services));

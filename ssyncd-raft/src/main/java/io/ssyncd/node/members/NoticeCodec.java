@@ -1,6 +1,7 @@
 package io.ssyncd.node.members;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
@@ -46,6 +47,9 @@ public final class NoticeCodec {
   private static final int MAINTENANCE = 13;
   private static final int SERVICE = 14;
 
+  /** See {@link ReadinessCodec}. Members of release 1.0.0 neither send nor read it. */
+  private static final int READINESS = 15;
+
   /** What scopes of a mark may take; the rest is left to the farms. */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 
@@ -81,6 +85,12 @@ public final class NoticeCodec {
               what.writeTo(field(to, SERVICE, 1 + what.length()).put(code.byteValue()));
             });
     notice.health().problems().forEach((farm, why) -> problem(to, farm, why));
+    if (notice.readiness().reported()) {
+      byte[] readiness = ReadinessCodec.encode(notice.readiness());
+      if (to.remaining() >= 3 + readiness.length) {
+        field(to, READINESS, readiness.length).put(readiness);
+      }
+    }
     notice.maintenance().forEach((farm, what) -> named(to, MAINTENANCE, farm, what.toArray()));
     if (notice.marked() != null) {
       mark(to, notice.marked());
@@ -175,6 +185,7 @@ public final class NoticeCodec {
     SortedSet<Integer> reads = new TreeSet<>();
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     SortedMap<Integer, Bytes> services = new TreeMap<>();
+    MemberReadiness readiness = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -206,6 +217,7 @@ public final class NoticeCodec {
           }
         }
         case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
+        case READINESS -> readiness = ReadinessCodec.decode(body);
         default -> {
           // A newer release says more than this one knows.
         }
@@ -214,19 +226,21 @@ public final class NoticeCodec {
     if (mark != null) {
       mark = new Notice.Marked(mark.index(), mark.digest(), mark.whole(), scopes);
     }
+    FarmHealth health = new FarmHealth(problems);
     return new Notice(
         applied,
         state,
         holdsVip,
         servedAlone,
         started,
-        new FarmHealth(problems),
+        health,
         configurations,
         purged,
         mark,
         reads,
         maintenance,
-        services);
+        services,
+        readiness == null ? health.toReadiness() : readiness);
   }
 
   /** A scope of a kind that this release does not know is passed over. */

@@ -7,6 +7,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.members.Members;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -88,9 +90,11 @@ public final class ClusterServices {
     return each(service -> promoted(service, leaderTerm));
   }
 
-  /** See {@link ClusterService#lacks}. */
-  public List<String> lacks() {
-    return services.values().stream().flatMap(service -> service.lacks().stream()).toList();
+  /** See {@link ClusterService#readiness}. */
+  public Map<String, Readiness> readiness() {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    services.values().forEach(service -> subjects.putAll(service.readiness()));
+    return subjects;
   }
 
   /** See {@link ClusterService#lag}. */

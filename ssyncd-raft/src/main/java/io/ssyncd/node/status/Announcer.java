@@ -2,8 +2,8 @@ package io.ssyncd.node.status;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.admin.PurgedFiles;
-import io.ssyncd.node.base.OutOfService;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.leader.PromotionState;
@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 
 /** Publishes this member's {@link Notice} when it has changed. It runs on the node's thread. */
@@ -33,9 +32,8 @@ public final class Announcer {
   private final UpgradeGate gate;
   private final ClusterServices services;
   private final BooleanSupplier uncommitted;
-  private final OutOfService outOfService;
   private final PurgedFiles purged;
-  private final IntSupplier trackValue;
+  private final ReadinessMonitor monitor;
   private final long startedMs = System.currentTimeMillis();
   private byte[] published = new byte[0];
 
@@ -48,9 +46,8 @@ public final class Announcer {
       UpgradeGate gate,
       ClusterServices services,
       BooleanSupplier uncommitted,
-      OutOfService outOfService,
       PurgedFiles purged,
-      IntSupplier trackValue) {
+      ReadinessMonitor monitor) {
     this.raft = raft;
     this.promotion = promotion;
     this.feeds = feeds;
@@ -59,13 +56,13 @@ public final class Announcer {
     this.gate = gate;
     this.services = services;
     this.uncommitted = uncommitted;
-    this.outOfService = outOfService;
     this.purged = purged;
-    this.trackValue = trackValue;
+    this.monitor = monitor;
   }
 
   /** To the members, if anything has changed. */
   public void publish() {
+    MemberReadiness readiness = monitor.reported();
     byte[] notice =
         NoticeCodec.encode(
             new Notice(
@@ -74,26 +71,18 @@ public final class Announcer {
                 traffic.vip().holds(),
                 uncommitted.getAsBoolean(),
                 startedMs,
-                health(),
+                FarmHealth.of(readiness),
                 configurations(),
                 purged.index(),
                 digests.own(),
                 gate.reads(),
                 maintenance(),
-                services.notices()));
+                services.notices(),
+                readiness));
     if (!Arrays.equals(notice, published)) {
       published = notice;
       raft.publish(notice);
     }
-  }
-
-  /** What this host hears, and whether it can have the address, and is to. */
-  public FarmHealth health() {
-    FarmHealth heard = outOfService.is() ? feeds.health().outOfService() : feeds.health();
-    for (String what : services.lacks()) {
-      heard = heard.lacking(what);
-    }
-    return traffic.isRefused(trackValue.getAsInt()) ? heard.withoutAddress() : heard;
   }
 
   private SortedMap<String, String> configurations() {

@@ -49,6 +49,7 @@ public final class StatusView {
   private final Promotion promotion;
   private final Feeds feeds;
   private final Members members;
+  private final ReadinessMonitor readiness;
   private final UpgradeGate gate;
   private final Digests digests;
   private final TableLimits limits;
@@ -70,6 +71,7 @@ public final class StatusView {
       Promotion promotion,
       Feeds feeds,
       Members members,
+      ReadinessMonitor readiness,
       UpgradeGate gate,
       Digests digests,
       TableLimits limits,
@@ -83,6 +85,7 @@ public final class StatusView {
     this.promotion = promotion;
     this.feeds = feeds;
     this.members = members;
+    this.readiness = readiness;
     this.gate = gate;
     this.digests = digests;
     this.limits = limits;
@@ -95,7 +98,7 @@ public final class StatusView {
   public NodeStatus now() {
     LogStatus log = raft.status();
     PromotionState.View view = promotion.view();
-    List<NodeStatus.MemberStatus> all = members.status(log, view.state());
+    List<NodeStatus.MemberStatus> all = members.status(log, view.state(), readiness.reported());
     DigestReport compared = digests.now();
     return new NodeStatus(
         config.name(),

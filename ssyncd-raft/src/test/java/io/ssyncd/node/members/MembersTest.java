@@ -5,15 +5,16 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WarningCode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -106,12 +107,12 @@ class MembersTest {
   @Test
   void noMemberIsBetterThanItselfWhateverItToldLast() {
     Members members =
-        new Members(
-            cluster.logs.get("a"), "a", Duration.ZERO, true, NodeConfig.CLOCK_LIMIT, any -> 0);
+        new Members(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
+    Successors successors = new Successors(members, "a", true, any -> 0);
     await().atMost(PATIENCE).until(() -> members.neverHeard().isEmpty());
-    var now = new FarmHealth(new TreeMap<>(Map.of("f1", FarmHealth.Problem.AWAY)));
-    assertThat(members.isBetter("b", now)).isTrue();
-    assertThat(members.isBetter("a", now)).isFalse();
-    assertThat(members.isBetter("b", FarmHealth.GOOD)).isFalse();
+    var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
+    assertThat(successors.losesLess("b", now)).isTrue();
+    assertThat(successors.losesLess("a", now)).isFalse();
+    assertThat(successors.losesLess("b", MemberReadiness.of(Map.of()))).isFalse();
   }
 }

@@ -56,6 +56,7 @@ final class DependencyRules {
           "io.ssyncd.node.history",
           "io.ssyncd.node.warning",
           "io.ssyncd.node.base",
+          "io.ssyncd.node.readiness",
           "io.ssyncd.node.vip",
           "io.ssyncd.node.members",
           "io.ssyncd.node.service",

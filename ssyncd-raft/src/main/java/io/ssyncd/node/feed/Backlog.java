@@ -1,0 +1,129 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Estimates how many replicated records a sink lacks, and how long writing them would take. It
+ * counts changes instead of comparing tables, so its cost does not depend on the table's size.
+ * Thread-safe; times are those of {@link System#nanoTime}.
+ */
+final class Backlog {
+
+  /** The cost of a record until one has been measured. Pound's is in docs/benchmark.md. */
+  private static final long PROXY_RECORD_NANOS = 200_000;
+
+  private static final long KERNEL_RECORD_NANOS = 20_000;
+
+  /** The duration of a smaller write is mostly fixed cost, so it is not used as a sample. */
+  private static final long MIN_SAMPLE_RECORDS = 500;
+
+  /** A backlog of more than this many times the allowed delay is reported at once. */
+  private static final int OBVIOUS_FACTOR = 2;
+
+  /** A smaller excess must last this long, because one slow write is not worth an alarm. */
+  private static final Duration PATIENCE = Duration.ofSeconds(2);
+
+  private long recordNanos;
+
+  /** The changes since the feed was opened, and how many of them are known to be in the sink. */
+  private long changes;
+
+  private long written;
+
+  /** How often the sink lost its contents, and for how many of those it has been refilled. */
+  private long losses = 1;
+
+  private long refills;
+
+  private @Nullable Write running;
+  private @Nullable Long excessSinceNanos;
+
+  /** The state at the start of a write, which is what a successful write brings the sink to. */
+  record Write(long changes, long losses, long startNanos) {}
+
+  Backlog(Feed feed) {
+    recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
+  }
+
+  /** Counts records that the log added or changed. */
+  synchronized void changed(long records) {
+    changes += records;
+  }
+
+  /** Records that the sink may lack any record: it was emptied, or the table was replaced. */
+  synchronized void lostContents() {
+    losses++;
+  }
+
+  /** Records that all changes so far came from this host, so the sink has them. */
+  synchronized void upToDate() {
+    written = changes;
+  }
+
+  synchronized Write started(long nowNanos) {
+    Write write = new Write(changes, losses, nowNanos);
+    running = write;
+    return write;
+  }
+
+  /** Records a write that brought the whole sink up to date by writing this many records. */
+  synchronized void succeeded(Write write, long records, long nowNanos) {
+    written = Math.max(written, write.changes());
+    refills = Math.max(refills, write.losses());
+    if (records >= MIN_SAMPLE_RECORDS) {
+      recordNanos = (3 * recordNanos + (nowNanos - write.startNanos()) / records) / 4;
+    }
+  }
+
+  /** Records the end of the running write, whatever its result. */
+  synchronized void ended() {
+    running = null;
+  }
+
+  synchronized boolean isWriting() {
+    return running != null;
+  }
+
+  /** Returns the estimated time to write this many records. */
+  synchronized Duration timeFor(long records) {
+    return Duration.ofNanos(records * recordNanos);
+  }
+
+  /**
+   * Returns whether the backlog would delay a takeover.
+   *
+   * @param total the number of replicated records that belong in the sink
+   * @param left the records that the running write has yet to send, if the sink reports that
+   */
+  synchronized Readiness readiness(long total, OptionalLong left, long nowNanos) {
+    boolean refilling = refills < losses;
+    Write write = running;
+    long records =
+        Math.min(
+            total,
+            write != null && left.isPresent()
+                ? left.getAsLong() + changes - write.changes()
+                : refilling ? total : changes - written);
+    Duration estimate = timeFor(records);
+    if (refilling && total > 0) {
+      return Readiness.catchingUp(
+          "it is being filled with the replicated records", records, estimate);
+    }
+    if (estimate.compareTo(Readiness.MAX_DELAY) <= 0) {
+      excessSinceNanos = null;
+      return Readiness.READY;
+    }
+    long since = excessSinceNanos == null ? nowNanos : excessSinceNanos;
+    if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(OBVIOUS_FACTOR)) > 0) {
+      since = nowNanos - PATIENCE.toNanos();
+    }
+    excessSinceNanos = since;
+    return nowNanos - since >= PATIENCE.toNanos()
+        ? Readiness.catchingUp("it is behind the replicated table", records, estimate)
+        : Readiness.READY;
+  }
+}

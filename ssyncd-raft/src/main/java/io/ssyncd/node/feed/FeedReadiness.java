@@ -1,0 +1,191 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.Warning;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Computes the readiness of one live feed from its endpoint's verdict, its last write and its
+ * backlog. It runs on the node's thread.
+ */
+public final class FeedReadiness {
+
+  /** A proxy that still runs this long after a demotion is not one that stops on demotion. */
+  private static final Duration DEMOTION_GRACE = Duration.ofSeconds(10);
+
+  /** A proxy counts as being in use for this long after a client's last change. */
+  private static final Duration RECENT_TRAFFIC = Duration.ofSeconds(2);
+
+  private final LocalFeed local;
+  private long traffic;
+  private volatile @Nullable Long trafficNanos;
+  private @Nullable Long ledNanos;
+  private boolean everConnected;
+
+  /** Whether the proxy ran while this member followed, or failed while it led. */
+  private boolean expectedOnStandby;
+
+  private boolean connectedAsLeader;
+  private boolean writtenAsLeader;
+
+  /**
+   * How this member is set up for a feed, and its role.
+   *
+   * @param caughtUp whether the member has applied the committed log once since its start
+   * @param configured whether this host's configuration names the feed
+   * @param writtenOnPromotion whether {@code promotion.write} includes its kind
+   * @param keptCurrent whether a follower writes it continuously
+   * @param vipFollowsLeader whether a track file moves the VIP to the leader
+   */
+  public record Setup(
+      boolean leads,
+      boolean caughtUp,
+      boolean configured,
+      boolean writtenOnPromotion,
+      boolean keptCurrent,
+      boolean vipFollowsLeader) {}
+
+  FeedReadiness(LocalFeed local) {
+    this.local = local;
+  }
+
+  /**
+   * Returns the feed's readiness now. Call it several times a second.
+   *
+   * @param records the number of replicated records that belong in the feed's sink
+   */
+  public Readiness evaluate(Setup setup, TableView table, long records, long nowNanos) {
+    boolean proxy = local.feed().kind().isProxy();
+    if (!local.isOpen()) {
+      String reason = "it cannot be opened on this host";
+      Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
+      return setup.configured() ? refused : refused.asDeliberate();
+    }
+    boolean connected = local.isConnected();
+    observe(setup.leads(), connected, nowNanos);
+    if (proxy && !connected) {
+      Readiness absent = deliberateAbsence(setup);
+      if (absent != null) {
+        return absent;
+      }
+    }
+    Optional<Readiness> verdict =
+        local.ask(
+            endpoint -> endpoint.readiness(table),
+            Optional.of(Readiness.notReady("its check failed; the daemon's log has the error")));
+    Readiness host = verdict.orElseGet(() -> proxy ? releasedProxyRules() : Readiness.READY);
+    if (!setup.writtenOnPromotion()) {
+      Readiness omitted =
+          records == 0
+              ? Readiness.READY
+              : deliberate(Impact.STATE_LOST, "promotion.write leaves this kind out", records);
+      return omitted.worse(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
+    }
+    if (verdict.isEmpty()) {
+      return host;
+    }
+    Readiness lastWrite = lastWrite();
+    return host.worse(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
+        .worse(backlog(setup, records, nowNanos));
+  }
+
+  /** Any thread may call this. */
+  boolean hasClients(long nowNanos) {
+    Long last = trafficNanos;
+    return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
+  }
+
+  private void observe(boolean leads, boolean connected, long nowNanos) {
+    long seen = local.traffic();
+    if (seen != traffic) {
+      traffic = seen;
+      trafficNanos = nowNanos;
+    }
+    everConnected |= connected;
+    if (leads) {
+      ledNanos = nowNanos;
+      expectedOnStandby |= connectedAsLeader && !connected;
+      connectedAsLeader |= connected;
+      writtenAsLeader |= local.ingesting();
+    } else {
+      connectedAsLeader = false;
+      writtenAsLeader = false;
+      expectedOnStandby |=
+          connected && (ledNanos == null || nowNanos - ledNanos >= DEMOTION_GRACE.toNanos());
+    }
+  }
+
+  /**
+   * Recognises the two setups in which a proxy is meant to be absent; returns null otherwise. No
+   * setting says that a standby starts its proxy only on promotion, so that is inferred from the
+   * proxy never having run while this member followed.
+   */
+  private @Nullable Readiness deliberateAbsence(Setup setup) {
+    if (!setup.configured() && !everConnected) {
+      return Readiness.unavailable("this host does not have the farm").asDeliberate();
+    }
+    boolean startsOnPromotion =
+        !setup.leads() && !expectedOnStandby && (!setup.vipFollowsLeader() || !setup.keptCurrent());
+    return startsOnPromotion && local.isAway()
+        ? Readiness.unavailable(
+                "its proxy does not run on this standby, so a failover waits until it is started"
+                    + " and filled")
+            .asDeliberate()
+        : null;
+  }
+
+  /** Judges a proxy whose endpoint predates {@link io.ssyncd.node.Endpoint#readiness}. */
+  private Readiness releasedProxyRules() {
+    if (local.isDeaf()) {
+      return Readiness.mute("its proxy reports no sessions");
+    }
+    if (local.isAway()) {
+      return Readiness.unavailable("its proxy is not reachable");
+    }
+    Warning unprepared = local.unprepared();
+    return unprepared == null
+        ? Readiness.READY
+        : Readiness.notReady("its proxy would refuse sessions (" + unprepared.code() + ")");
+  }
+
+  private Readiness lastWrite() {
+    SinkHealth health = local.health();
+    if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
+      return Readiness.notReady("the last write failed and will be retried");
+    }
+    String rejected = health.rejected();
+    return rejected == null ? Readiness.READY : Readiness.notReady(rejected);
+  }
+
+  private Readiness backlog(Setup setup, long records, long nowNanos) {
+    Backlog backlog = local.backlog();
+    if (!setup.caughtUp()) {
+      return Readiness.catchingUp(
+          "the daemon has not caught up with the log since its start", 0, Duration.ZERO);
+    }
+    if (!setup.keptCurrent() && !setup.leads()) {
+      backlog.lostContents();
+      return records == 0
+          ? Readiness.READY
+          : deliberate(Impact.DELAY, "it is written only on promotion", records);
+    }
+    if (local.isUnwritten() && !backlog.isWriting()) {
+      backlog.lostContents();
+    } else if (setup.leads() && !local.health().isUnfinished()) {
+      backlog.upToDate();
+    }
+    OptionalLong left = local.ask(endpoint -> endpoint.sink().left(), OptionalLong.empty());
+    Readiness readiness = backlog.readiness(records, left, nowNanos);
+    return setup.keptCurrent() || writtenAsLeader ? readiness : readiness.asDeliberate();
+  }
+
+  private Readiness deliberate(Impact impact, String reason, long records) {
+    Duration estimate = impact == Impact.DELAY ? local.backlog().timeFor(records) : Duration.ZERO;
+    return new Readiness(impact, reason, records, estimate, true);
+  }
+}

@@ -1,0 +1,119 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Encodes the readiness field of a notice. For each subject it holds the name (u8 length, UTF-8),
+ * the impact (u8) and, unless the subject is ready, a deliberate flag (u8), the backlog (u32), the
+ * estimate in milliseconds (u32) and the reason (u8 length, UTF-8). Big-endian.
+ */
+final class ReadinessCodec {
+
+  /** The share of a notice that readiness may take. */
+  static final int MAX_BYTES = 3 * 1024;
+
+  /** Stands for the subjects that did not fit, if any of them has a problem. */
+  static final String OVERFLOW = "other subjects";
+
+  private static final int MAX_TEXT_BYTES = 255;
+  private static final int MAX_SUBJECT_BYTES = 2 * (1 + MAX_TEXT_BYTES) + 10;
+
+  /** The index of an impact is its code. Add new impacts at the end. */
+  private static final List<Readiness.Impact> IMPACTS =
+      List.of(
+          Readiness.Impact.NONE,
+          Readiness.Impact.DELAY,
+          Readiness.Impact.STATE_LOST,
+          Readiness.Impact.NOT_REPLICATED,
+          Readiness.Impact.OUTAGE);
+
+  private ReadinessCodec() {}
+
+  /** Encodes the worst subjects first, in at most {@value #MAX_BYTES} bytes. */
+  static byte[] encode(MemberReadiness readiness) {
+    List<String> subjects = new ArrayList<>(readiness.subjects().keySet());
+    subjects.sort(
+        Comparator.comparing((String subject) -> subject.equals(MemberReadiness.MAINTENANCE))
+            .thenComparing(subject -> readiness.get(subject).isProblem())
+            .thenComparing(subject -> readiness.get(subject).impact())
+            .reversed());
+    ByteBuffer to = ByteBuffer.allocate(MAX_BYTES);
+    int next = 0;
+    for (; next < subjects.size() && to.remaining() >= 2 * MAX_SUBJECT_BYTES; next++) {
+      put(to, subjects.get(next), readiness.get(subjects.get(next)));
+    }
+    List<Readiness> omitted =
+        subjects.stream().skip(next).map(readiness::get).filter(Readiness::isProblem).toList();
+    if (!omitted.isEmpty()) {
+      String reason = omitted.size() + " more have problems; run ssyncdctl status on that member";
+      put(to, OVERFLOW, new Readiness(omitted.get(0).impact(), reason, 0, Duration.ZERO, false));
+    }
+    return Arrays.copyOf(to.array(), to.position());
+  }
+
+  private static void put(ByteBuffer to, String subject, Readiness readiness) {
+    putText(to, subject);
+    to.put((byte) IMPACTS.indexOf(readiness.impact()));
+    if (readiness.impact() != Readiness.Impact.NONE) {
+      to.put((byte) (readiness.deliberate() ? 1 : 0));
+      to.putInt(clamp(readiness.backlog())).putInt(clamp(readiness.estimate().toMillis()));
+      putText(to, readiness.reason());
+    }
+  }
+
+  private static int clamp(long value) {
+    return (int) Math.max(0, Math.min(value, Integer.MAX_VALUE));
+  }
+
+  /** A long text is cut between two characters. */
+  private static void putText(ByteBuffer to, String text) {
+    ByteBuffer bytes = ByteBuffer.allocate(MAX_TEXT_BYTES);
+    StandardCharsets.UTF_8
+        .newEncoder()
+        .onMalformedInput(CodingErrorAction.REPLACE)
+        .encode(CharBuffer.wrap(text), bytes, true);
+    to.put((byte) bytes.position()).put(bytes.flip());
+  }
+
+  /**
+   * Decodes the whole buffer. An impact of a later release counts as lost state.
+   *
+   * @throws java.nio.BufferUnderflowException if the field is truncated
+   */
+  static MemberReadiness decode(ByteBuffer from) {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    while (from.hasRemaining()) {
+      String subject = text(from);
+      int code = from.get() & 0xff;
+      if (code == 0) {
+        subjects.put(subject, Readiness.READY);
+        continue;
+      }
+      Readiness.Impact impact =
+          code < IMPACTS.size() ? IMPACTS.get(code) : Readiness.Impact.STATE_LOST;
+      boolean deliberate = from.get() != 0;
+      long backlog = Integer.toUnsignedLong(from.getInt());
+      Duration estimate = Duration.ofMillis(Integer.toUnsignedLong(from.getInt()));
+      subjects.put(subject, new Readiness(impact, text(from), backlog, estimate, deliberate));
+    }
+    return MemberReadiness.of(subjects);
+  }
+
+  private static String text(ByteBuffer from) {
+    byte[] bytes = new byte[from.get() & 0xff];
+    from.get(bytes);
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+}

@@ -1,0 +1,103 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.members.Members.Known;
+import io.ssyncd.node.readiness.Ranking;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Chooses the member that should lead instead of this one. Thread-safe. */
+public final class Successors {
+
+  private final Members members;
+  private final String self;
+  private final boolean vipFollowsLeader;
+  private final ToLongFunction<String> serviceLag;
+
+  /**
+   * Chooses among the members by their latest notices.
+   *
+   * @param vipFollowsLeader false if leadership has to stay where the VIP is
+   * @param serviceLag how far a member is behind in file sets and datasets
+   */
+  public Successors(
+      Members members, String self, boolean vipFollowsLeader, ToLongFunction<String> serviceLag) {
+    this.members = members;
+    this.self = self;
+    this.vipFollowsLeader = vipFollowsLeader;
+    this.serviceLag = serviceLag;
+  }
+
+  /** Returns the best other member that is reachable, votes and is in service. */
+  public Optional<String> best() {
+    return candidates().max(byMerit()).map(Known::name);
+  }
+
+  /** Returns the order of {@link #best} for the log, in which the better member is greater. */
+  public Comparator<LogMember> merit() {
+    return Comparator.comparing(Known::of, byMerit());
+  }
+
+  private Comparator<Known> byMerit() {
+    Comparator<Known> readiness = Comparator.comparing(Known::readiness, Ranking.MERIT);
+    Comparator<Known> vip = Comparator.comparing(Known::holdsVip);
+    return Comparator.comparing((Known known) -> !known.readiness().isOutOfService())
+        .thenComparing(known -> !members.ledRecently(known.name()))
+        .thenComparing(
+            vipFollowsLeader ? readiness.thenComparing(vip) : vip.thenComparing(readiness))
+        .thenComparingLong(known -> -serviceLag.applyAsLong(known.name()))
+        .thenComparing(known -> known.notice() == null ? 0 : known.notice().appliedIndex())
+        .thenComparing(Known::name, Comparator.reverseOrder());
+  }
+
+  /**
+   * Returns the best target for an automatic handover whose readiness is acceptable. The target is
+   * current with the log, and it has the clients or will get them.
+   */
+  public Optional<String> bestWhere(Predicate<MemberReadiness> acceptable, LogStatus status) {
+    return candidates()
+        .filter(known -> known.notice() != null && acceptable.test(known.readiness()))
+        .filter(known -> !members.ledRecently(known.name()))
+        .filter(known -> vipFollowsLeader || known.holdsVip())
+        .filter(known -> !members.isBehind(known, status))
+        .max(byMerit())
+        .map(Known::name);
+  }
+
+  /** Returns whether any member that could lead has an acceptable readiness. */
+  public boolean any(Predicate<MemberReadiness> acceptable) {
+    return candidates()
+        .anyMatch(known -> known.notice() != null && acceptable.test(known.readiness()));
+  }
+
+  /** Returns whether the named member is another one and would lose strictly less than this one. */
+  public boolean losesLess(@Nullable String member, MemberReadiness own) {
+    return !self.equals(member)
+        && members
+            .find(member)
+            .filter(known -> known.notice() != null && Ranking.losesLess(known.readiness(), own))
+            .isPresent();
+  }
+
+  /**
+   * Returns the other member that holds the VIP. If the VIP follows the leader, a holder that is
+   * less ready than this member is left out, because it would hand leadership back.
+   */
+  public Optional<String> vipHolder(MemberReadiness own) {
+    return candidates()
+        .filter(Known::holdsVip)
+        .filter(known -> !vipFollowsLeader || !Ranking.isBetter(own, known.readiness()))
+        .map(Known::name)
+        .findFirst();
+  }
+
+  private Stream<Known> candidates() {
+    return members.known().stream().filter(members::couldLeadInstead);
+  }
+}

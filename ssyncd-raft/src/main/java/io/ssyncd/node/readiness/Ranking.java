@@ -1,0 +1,111 @@
+package io.ssyncd.node.readiness;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Readiness.Impact;
+import java.util.Comparator;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+
+/** Compares members by their readiness. {@link MemberReadiness#CLUSTER} never counts. */
+public final class Ranking {
+
+  static final int DELAY = 1;
+  static final int LOSS = 2;
+  static final int OUTAGE = 3;
+
+  /**
+   * A total order in which the better successor is greater. It extends {@link #isBetter}: it counts
+   * outages, then losses, then backlogs, and breaks ties by deliberate costs and estimated time.
+   */
+  public static final Comparator<MemberReadiness> MERIT =
+      Comparator.<MemberReadiness>comparingInt(member -> problems(member, OUTAGE).size())
+          .thenComparingInt(member -> problems(member, LOSS).size())
+          // A proxy that refuses old sessions still replicates new ones, and a mute one does not.
+          .thenComparingInt(
+              member -> select(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
+          .thenComparingInt(member -> problems(member, DELAY).size())
+          .thenComparingInt(member -> select(member, its -> level(its) == OUTAGE).size())
+          .thenComparingInt(member -> select(member, Readiness::deliberate).size())
+          .thenComparingLong(Ranking::estimatedMs)
+          .reversed();
+
+  private Ranking() {}
+
+  /**
+   * Returns whether one member is strictly better than another. At the most severe level at which
+   * their problems differ, the better member's problems are a proper subset of the other's.
+   *
+   * <p>This is a strict partial order, so no sequence of handovers to better members returns to its
+   * start. Members with problems in different subjects are incomparable, because a move between
+   * them would harm clients that are served now.
+   */
+  public static boolean isBetter(MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, DELAY);
+  }
+
+  /** The same as {@link #isBetter}, but backlogs do not count. */
+  public static boolean losesLess(MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, LOSS);
+  }
+
+  /** The same as {@link #isBetter}, but only outages count. */
+  public static boolean servesMore(MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, OUTAGE);
+  }
+
+  private static boolean isBetter(MemberReadiness member, MemberReadiness other, int lowest) {
+    for (int level = OUTAGE; level >= lowest; level--) {
+      Set<String> its = problems(member, level);
+      Set<String> others = problems(other, level);
+      if (!its.equals(others)) {
+        return others.containsAll(its);
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns whether a planned handover to the target would cause an outage or a loss that the
+   * leader does not have, without removing a more severe one.
+   */
+  public static boolean isWorseTarget(MemberReadiness target, MemberReadiness leader) {
+    for (int level = OUTAGE; level >= LOSS; level--) {
+      Set<String> targets = problems(target, level);
+      Set<String> leaders = problems(leader, level);
+      if (!targets.equals(leaders)) {
+        return !leaders.containsAll(targets);
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns the severity of a cost, deliberate or not. Lost state and a mute proxy have the same
+   * level, because a move from one to the other would lose the sessions that are served now.
+   */
+  static int level(Readiness readiness) {
+    return switch (readiness.impact()) {
+      case NONE -> 0;
+      case DELAY -> DELAY;
+      case STATE_LOST, NOT_REPLICATED -> LOSS;
+      case OUTAGE -> OUTAGE;
+    };
+  }
+
+  private static Set<String> problems(MemberReadiness member, int leastLevel) {
+    return select(member, its -> its.isProblem() && level(its) >= leastLevel);
+  }
+
+  private static Set<String> select(MemberReadiness member, Predicate<Readiness> which) {
+    Set<String> subjects = new TreeSet<>(member.subjects().keySet());
+    subjects.remove(MemberReadiness.CLUSTER);
+    subjects.removeIf(subject -> !which.test(member.get(subject)));
+    return subjects;
+  }
+
+  private static long estimatedMs(MemberReadiness member) {
+    return member.subjects().values().stream().mapToLong(its -> its.estimate().toMillis()).sum();
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.node.readiness;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import java.util.HashMap;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Logs each change in the readiness of the members, but not the progress of a backlog. */
+public final class ReadinessLog {
+
+  private static final Logger log = LoggerFactory.getLogger(ReadinessLog.class);
+
+  private final Map<String, MemberReadiness> logged = new HashMap<>();
+
+  /** Logs the changes since the previous call. One thread calls this. */
+  public void update(Map<String, MemberReadiness> members) {
+    logged.keySet().retainAll(members.keySet());
+    members.forEach(this::update);
+  }
+
+  private void update(String member, MemberReadiness now) {
+    MemberReadiness before = logged.put(member, now);
+    now.problems()
+        .forEach(
+            (subject, its) -> {
+              if (before != null && isSame(before.get(subject), its)) {
+                return;
+              }
+              if (its.state() == Readiness.State.CATCHING_UP) {
+                log.info("{}", sentence(member, subject, its));
+              } else {
+                log.warn("{}", sentence(member, subject, its));
+              }
+            });
+    if (now.problems().isEmpty() && (before == null || !before.problems().isEmpty())) {
+      log.info("{} is ready.", member);
+    }
+  }
+
+  private static boolean isSame(Readiness before, Readiness now) {
+    return before.isProblem() && before.impact() == now.impact();
+  }
+
+  /** Describes one problem of a member for the log and for {@code status}. */
+  public static String sentence(String member, String subject, Readiness readiness) {
+    String state = readiness.state() == Readiness.State.CATCHING_UP ? "catching up" : "not ready";
+    return member + " is " + state + " (" + subject + "): " + readiness.describe() + ".";
+  }
+}

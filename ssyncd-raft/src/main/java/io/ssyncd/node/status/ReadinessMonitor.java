@@ -1,0 +1,175 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.feed.FeedReadiness;
+import io.ssyncd.node.feed.Feeds;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.UnwrittenRecords;
+import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.members.Members;
+import io.ssyncd.node.service.ClusterServices;
+import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Computes this member's readiness. This is the only place that does: the choice of leader, the
+ * track file, the member notice and {@code status} all read its result. {@link #update} runs on the
+ * node's thread, and any thread may read the result.
+ */
+public final class ReadinessMonitor {
+
+  /** An older result is not trusted, because the node's thread is stuck. */
+  private static final Duration MAX_AGE = Duration.ofSeconds(3);
+
+  private final NodeConfig config;
+  private final Inputs inputs;
+  private volatile NodeConfig.Materialise materialise;
+  private volatile Result result;
+
+  private record Result(MemberReadiness own, MemberReadiness reported, long atNanos) {}
+
+  /**
+   * The parts of the node that readiness depends on.
+   *
+   * @param caughtUp whether the member has applied the committed log once since its start
+   * @param vipReadiness whether keepalived would give the VIP to this member
+   */
+  public record Inputs(
+      ReplicatedLog raft,
+      TableView table,
+      TableLimits limits,
+      Feeds feeds,
+      UnwrittenRecords unwritten,
+      ClusterServices services,
+      Members members,
+      Supplier<PromotionState.View> promotion,
+      Supplier<VipWatch> vip,
+      Supplier<Readiness> vipReadiness,
+      BooleanSupplier outOfService,
+      BooleanSupplier caughtUp) {}
+
+  public ReadinessMonitor(NodeConfig config, Inputs inputs) {
+    this.config = config;
+    this.inputs = inputs;
+    this.materialise = config.materialise();
+    MemberReadiness first =
+        MemberReadiness.of(
+            Map.of(
+                MemberReadiness.DAEMON, Readiness.catchingUp("it is starting", 0, Duration.ZERO)));
+    this.result = new Result(first, first, System.nanoTime());
+  }
+
+  /** Applies a reloaded configuration. */
+  public void reconfigure(NodeConfig next) {
+    materialise = next.materialise();
+  }
+
+  /** Returns how well this host could serve. It omits {@link MemberReadiness#CLUSTER}. */
+  public MemberReadiness own() {
+    return result.own();
+  }
+
+  /** Returns what this member reports to operators and to the other members. */
+  public MemberReadiness reported() {
+    Result last = result;
+    return System.nanoTime() - last.atNanos() < MAX_AGE.toNanos()
+        ? last.reported()
+        : last.reported()
+            .with(MemberReadiness.DAEMON, Readiness.notReady("its main loop is not running"));
+  }
+
+  /** Computes the readiness again. Call it several times a second. */
+  public void update() {
+    long now = System.nanoTime();
+    boolean leads = inputs.promotion().get().leads();
+    Map<String, Readiness> subjects = new TreeMap<>();
+    if (!config.witness()) {
+      addFeeds(subjects, leads, now);
+      inputs
+          .unwritten()
+          .readiness(inputs.members()::isEnabledElsewhere)
+          .forEach(subjects::putIfAbsent);
+      subjects.putAll(inputs.services().readiness());
+      addUnlessReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
+
+      if (inputs.outOfService().getAsBoolean()) {
+        subjects.put(
+            MemberReadiness.MAINTENANCE,
+            Readiness.unavailable("an operator has taken it out of service"));
+      }
+    }
+    MemberReadiness own = MemberReadiness.of(subjects);
+    addUnlessReady(
+        subjects, MemberReadiness.CLUSTER, links().worse(leads ? ingest() : Readiness.READY));
+    result = new Result(own, MemberReadiness.of(subjects), now);
+  }
+
+  private static void addUnlessReady(Map<String, Readiness> to, String subject, Readiness its) {
+    if (its.state() != Readiness.State.READY) {
+      to.put(subject, its);
+    }
+  }
+
+  private void addFeeds(Map<String, Readiness> subjects, boolean leads, long nowNanos) {
+    Map<Scope, Integer> counts = inputs.table().counts();
+    List<Feed> configured = inputs.feeds().configured();
+    for (LocalFeed local : inputs.feeds().all()) {
+      Feed feed = local.feed();
+      FeedReadiness.Setup setup =
+          new FeedReadiness.Setup(
+              leads,
+              inputs.caughtUp().getAsBoolean(),
+              configured.contains(feed),
+              config.promotion().write().contains(feed.kind()),
+              materialise.keeps(feed),
+              config.promotion().drawsAddress());
+      subjects.put(
+          Subjects.of(feed),
+          local.readiness().evaluate(setup, inputs.table(), local.records(counts), nowNanos));
+    }
+  }
+
+  /** A voter that this member cannot reach may leave it without a quorum when the leader fails. */
+  private Readiness links() {
+    List<String> unreachable =
+        inputs.raft().members().stream()
+            .filter(member -> member.voter() && !member.reachable())
+            .map(LogMember::name)
+            .filter(name -> !name.equals(config.name()))
+            .toList();
+    return unreachable.isEmpty()
+        ? Readiness.READY
+        : Readiness.unavailable("it cannot reach " + String.join(", ", unreachable));
+  }
+
+  /** Reports a leader whose new sessions do not reach the standbys. */
+  private Readiness ingest() {
+    if (config.witness()) {
+      return Readiness.mute("it is a witness and leads");
+    }
+    if (!inputs.vip().get().here()) {
+      return Readiness.mute("it leads, but it does not hold the VIP");
+    }
+    for (Kind kind : Kind.values()) {
+      if (inputs.limits().full(kind)) {
+        return Readiness.mute("the " + kind.word() + " table is full, so new records are dropped");
+      }
+    }
+    return Readiness.READY;
+  }
+}
