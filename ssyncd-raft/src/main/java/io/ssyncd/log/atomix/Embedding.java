@@ -123,7 +123,9 @@ final class Embedding {
     thread = new ServerThread(context);
     Configurations configurations = new Configurations(config, context);
     CommitNews news = new CommitNews(context, protocol::tell);
-    standing = new Standing(context, configurations, lostLog, () -> !membership.inside(), news);
+    standing =
+        new Standing(
+            context, configurations, lostLog, () -> !membership.inside(), news, around.heard());
     protocol.serve(standing);
     context.onCommitted(news::committed);
     place =
@@ -144,11 +146,17 @@ final class Embedding {
             around.inReach(),
             () -> standing.mayStand() && around.transport().outside() == null);
     CommitCheck commits = new CommitCheck(context, around.heard(), standing.appends());
+    CheckQuorum quorum =
+        new CheckQuorum(
+            context,
+            () -> around.heard().majorityWithin(server.voters(), name, config.electionTimeout()),
+            System.nanoTime());
     parts =
         new TickParts(guards.counters().failedTicks)
             .add("what is committed", commits::tick)
             .add("the view of the cluster", this::observe)
             .add("who leads", liveness::tick)
+            .add("the leader's quorum", () -> quorum.tick(System.nanoTime()))
             .add("the readers of the log", readers::tick)
             .add("the snapshots", snapshots::tick)
             .add("the change of members", reconfiguration::tick)

@@ -192,8 +192,19 @@ final class GuardedProtocol extends ForwardingServerProtocol {
         member(
             request ->
                 standing()
-                    .mayVote(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-                    .thenCompose(may -> may ? handler.apply(request) : barred())));
+                    .preVoteRejection()
+                    .thenCompose(
+                        rejection ->
+                            rejection
+                                .map(CompletableFuture::completedFuture)
+                                .orElseGet(() -> preVote(request, handler)))));
+  }
+
+  private CompletableFuture<PollResponse> preVote(
+      PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
+    return standing()
+        .mayVote(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+        .thenCompose(may -> may ? handler.apply(request) : barred());
   }
 
   @Override

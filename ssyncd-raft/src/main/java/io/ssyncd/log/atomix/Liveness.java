@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * before it has applied that many. If the leader that told it dies first, its timer runs out once
  * and is not set again: it follows the dead leader for ever, and when enough others do so too, the
  * cluster is without a leader though the entries are in the logs. After a while in which nothing is
- * heard the member stands all the same; whether it may win is for the votes to say.
+ * heard the member stands all the same, if it wins a {@link PreVote}.
  */
 final class Liveness {
   private static final Logger log = LoggerFactory.getLogger(Liveness.class);
@@ -58,10 +58,16 @@ final class Liveness {
     boolean heardOrNotFollowing = role != RaftServer.Role.FOLLOWER || leaderIsHeard();
     long now = System.nanoTime();
     if (silence.tooLong(heardOrNotFollowing, now) && barred() && mayStand.getAsBoolean()) {
+      silence.beginAnew(now);
+      new PreVote(context, this::stand).start();
+    }
+  }
+
+  private void stand() {
+    if (context.getRole() == RaftServer.Role.FOLLOWER && !leaderIsHeard()) {
       log.warn(
           "no leader, and this member may not stand before it has applied index {}: it stands now",
           context.getFirstCommitIndex());
-      silence.beginAnew(now);
       context.transition(RaftServer.Role.CANDIDATE);
     }
   }

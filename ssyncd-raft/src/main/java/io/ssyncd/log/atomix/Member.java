@@ -185,7 +185,16 @@ final class Member {
 
   /** See {@link ReplicatedLog#failure}. */
   @Nullable String failure(String member) {
-    return transport.failure(member);
+    String failure = transport.failure(member);
+    Peer peer = peers.peer(member);
+    LogConfig.MemberAddress address = membership.roster().members().get(member);
+    if (peer == null || address == null || !peer.isOutboundBlocked()) {
+      return failure;
+    }
+    return (failure == null ? "its responses do not arrive" : failure)
+        + ". It can connect to this host, so check whether a firewall on either host blocks port "
+        + address.port()
+        + " in one direction";
   }
 
   /** See {@link ReplicatedLog#outside}. */
@@ -257,6 +266,17 @@ final class Member {
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.warnings());
     space.low().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
+    List<String> blocked = peers.inboundBlocked();
+    if (!blocked.isEmpty()) {
+      all.add(
+          new LogWarning(
+              "inbound-blocked",
+              String.join(" and ", blocked)
+                  + " cannot connect to this host on port "
+                  + config.self().port()
+                  + ", although this host can connect there. Replication or the next election can"
+                  + " fail. Allow that TCP port in the firewalls of this host and of the sender."));
+    }
     return all;
   }
 

@@ -1,7 +1,6 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.ClockOffset;
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** What is known of one other member from probes. Thread-safe. */
@@ -9,9 +8,9 @@ final class Peer {
   final String name;
 
   private final ClockSamples clock = new ClockSamples();
+  private final Contacts responses = new Contacts();
+  private final Contacts requests = new Contacts();
   private byte @Nullable [] notice;
-  private long answeredAt;
-  private boolean everAnswered;
   private boolean asking;
 
   Peer(String name) {
@@ -31,18 +30,28 @@ final class Peer {
 
   synchronized void answered(Probe answer, long returned) {
     clock.add(answer.sent(), answer.received(), answer.answered(), returned);
-    answeredAt = System.nanoTime();
-    everAnswered = true;
+    responses.add(System.nanoTime());
     notice = answer.notice();
   }
 
   /** A request of the peer carries its notice too; it does not make it reachable. */
   synchronized void asked(Probe request) {
+    requests.add(System.nanoTime());
     notice = request.notice();
   }
 
-  synchronized boolean answeredWithin(Duration time) {
-    return everAnswered && System.nanoTime() - answeredAt <= time.toNanos();
+  synchronized boolean isReachable() {
+    return responses.isCurrent(System.nanoTime());
+  }
+
+  /** Whether the peer responds to this member's probes, while its own probes do not arrive. */
+  synchronized boolean isInboundBlocked() {
+    return responses.worksWithout(requests, System.nanoTime());
+  }
+
+  /** Whether the peer's probes arrive, while it does not respond to those of this member. */
+  synchronized boolean isOutboundBlocked() {
+    return requests.worksWithout(responses, System.nanoTime());
   }
 
   /**

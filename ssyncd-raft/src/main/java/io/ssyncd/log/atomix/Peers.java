@@ -5,6 +5,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.net.Transport;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -25,7 +26,6 @@ final class Peers {
 
   private static final String PROBE = "ssyncd-probe";
   private static final String LEAD = "ssyncd-lead";
-  private static final Duration REACHABLE = Duration.ofMillis(1500);
   private static final Duration ANSWER = Duration.ofSeconds(1);
   private static final int LOOKS = 5;
   private static final long NARROW_MICROS = 50;
@@ -95,7 +95,16 @@ final class Peers {
 
   boolean reachable(String name) {
     Peer peer = peers.get(name);
-    return peer != null && peer.answeredWithin(REACHABLE);
+    return peer != null && peer.isReachable();
+  }
+
+  /** The members that this one reaches but that cannot connect to it, sorted by name. */
+  List<String> inboundBlocked() {
+    return peers.values().stream()
+        .filter(Peer::isInboundBlocked)
+        .map(peer -> peer.name)
+        .sorted()
+        .toList();
   }
 
   /** Asks a member to take the lead; done once it says that it has. */

@@ -7,10 +7,12 @@ import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.ConfigureRequest;
 import io.atomix.protocols.raft.protocol.ConfigureResponse;
+import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.storage.journal.Indexed;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -30,6 +32,7 @@ final class Standing {
   private final Handover handover;
   private final LeaderAppends appends;
   private final CommitNews news;
+  private final LeaderStickiness stickiness;
 
   /**
    * @param outside whether the others say that this member is none
@@ -40,7 +43,8 @@ final class Standing {
       Configurations configurations,
       LostLogGuard lostLog,
       BooleanSupplier outside,
-      CommitNews news) {
+      CommitNews news,
+      HeardTimes heard) {
     this.context = context;
     this.configurations = configurations;
     this.lostLog = lostLog;
@@ -51,6 +55,7 @@ final class Standing {
     this.handover = new Handover(context);
     this.appends = new LeaderAppends(context);
     this.news = news;
+    this.stickiness = new LeaderStickiness(context, heard);
   }
 
   Configurations configurations() {
@@ -98,6 +103,11 @@ final class Standing {
   boolean mayStand() {
     LastEntry end = end();
     return !outside.getAsBoolean() && end.index() >= snapshotIndex() && lostLog.mayStand(end);
+  }
+
+  /** See {@link LeaderStickiness#rejection}. */
+  CompletableFuture<Optional<PollResponse>> preVoteRejection() {
+    return onServer(stickiness::rejection);
   }
 
   CompletableFuture<Boolean> mayVote(LastEntry candidate) {

@@ -169,7 +169,8 @@ class AckLedgerTest {
               new Configurations(c.config, c.context),
               new LostLogGuard(c.config),
               () -> false,
-              new CommitNews(c.context, c.context.getProtocol()::append));
+              new CommitNews(c.context, c.context.getProtocol()::append),
+              new HeardTimes());
       assertThat(standing.onServer(standing::mayStand).get(5, TimeUnit.SECONDS)).isFalse();
       assertThat(standing.mayVote(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS)).isFalse();
       assertThat(standing.mayVote(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();

@@ -44,6 +44,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -61,6 +62,10 @@ final class BareServer implements AutoCloseable {
   private final Map<String, Integer> sent = new ConcurrentHashMap<>();
   private final Map<String, Object> answers = new ConcurrentHashMap<>();
   private final Map<MemberId, Long> told = new ConcurrentHashMap<>();
+
+  /** The clock by which the guards judge when a member was last heard, in nanoseconds. */
+  final AtomicLong heardClock = new AtomicLong();
+
   final Ledgers ledgers;
   final ServerContext context;
   final Syncer syncer;
@@ -114,8 +119,8 @@ final class BareServer implements AutoCloseable {
     LogCounters counters = new LogCounters();
     syncer = new Syncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);
-    GuardedProtocol guards =
-        new GuardedProtocol(protocol(), new LocalServer(), new HeardTimes(), syncer);
+    HeardTimes heard = new HeardTimes(heardClock::get);
+    GuardedProtocol guards = new GuardedProtocol(protocol(), new LocalServer(), heard, syncer);
     storage = files.storage(AtomixLogTest.SMALL);
     type = new TableType(new Replica(machine, new AppliedIndex(Runnable::run), membership, halt));
     context =
@@ -143,7 +148,8 @@ final class BareServer implements AutoCloseable {
             new Configurations(config, context),
             new LostLogGuard(config),
             () -> false,
-            new CommitNews(context, guards::tell)));
+            new CommitNews(context, guards::tell),
+            heard));
     taker = new SnapshotTaker(context, type.replica(), files, Long.MAX_VALUE, halt);
     new ServerThread(context)
         .run(

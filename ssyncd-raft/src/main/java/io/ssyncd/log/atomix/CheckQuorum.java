@@ -1,0 +1,49 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.impl.RaftContext;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes a leader step down when no majority responds (Ongaro's thesis, section 6.2). Otherwise its
+ * heartbeats keep the followers that it still reaches from electing another member, see {@link
+ * LeaderStickiness}.
+ *
+ * <p>Atomix steps down after three consecutive failed requests to a member, but it resets that
+ * count at each pre-vote from the member. A leader that can receive but not send would never reach
+ * it. Runs on the server's thread.
+ */
+final class CheckQuorum {
+  private static final Logger log = LoggerFactory.getLogger(CheckQuorum.class);
+
+  /** As many request timeouts as Atomix waits for. */
+  private static final int REQUEST_TIMEOUTS = 3;
+
+  private final RaftContext context;
+  private final BooleanSupplier majorityResponds;
+  private final Duration patience;
+  private final Silence silence;
+
+  /**
+   * @param majorityResponds whether a majority responded within the last election timeout
+   */
+  CheckQuorum(RaftContext context, BooleanSupplier majorityResponds, long now) {
+    this.context = context;
+    this.majorityResponds = majorityResponds;
+    Duration timeout = context.getElectionTimeout();
+    this.patience = Embedding.requestTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
+    this.silence = new Silence(patience, timeout, now);
+  }
+
+  void tick(long now) {
+    boolean leads = context.getRole() == RaftServer.Role.LEADER;
+    if (silence.tooLong(!leads || majorityResponds.getAsBoolean(), now)) {
+      log.warn("No majority has responded for {} ms. This leader steps down.", patience.toMillis());
+      context.setLeader(null);
+      context.transition(RaftServer.Role.FOLLOWER);
+    }
+  }
+}

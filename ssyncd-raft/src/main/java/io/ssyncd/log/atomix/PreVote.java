@@ -1,0 +1,69 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.PollRequest;
+import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.journal.Indexed;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One round of pre-votes (Ongaro's thesis, section 9.6) for a follower whose timer in Atomix has
+ * stopped, see {@link Liveness}. Runs on the server's thread.
+ */
+final class PreVote {
+  private static final Logger log = LoggerFactory.getLogger(PreVote.class);
+
+  private final RaftContext context;
+  private final Runnable onMajority;
+  private final long term;
+  private int granted;
+
+  /**
+   * @param onMajority runs at most once, when a majority would vote for this member
+   */
+  PreVote(RaftContext context, Runnable onMajority) {
+    this.context = context;
+    this.onMajority = onMajority;
+    this.term = context.getTerm();
+  }
+
+  void start() {
+    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
+    PollRequest request =
+        PollRequest.builder()
+            .withTerm(term)
+            .withCandidate(context.getCluster().getMember().memberId())
+            .withLastLogIndex(last == null ? 0 : last.index())
+            .withLastLogTerm(last == null ? 0 : last.entry().term())
+            .build();
+    for (RaftMemberContext voter : context.getCluster().getActiveMemberStates()) {
+      var unused =
+          context
+              .getProtocol()
+              .poll(voter.getMember().memberId(), request)
+              .whenCompleteAsync(this::onResponse, context.getThreadContext());
+    }
+    grant(); // this member's own
+  }
+
+  private void onResponse(@Nullable PollResponse response, @Nullable Throwable error) {
+    if (response == null || response.status() != RaftResponse.Status.OK) {
+      log.debug("A pre-vote request failed: {}", response, error);
+    } else if (response.term() > context.getTerm()) {
+      context.setTerm(response.term());
+    } else if (response.accepted()) {
+      grant();
+    }
+  }
+
+  private void grant() {
+    if (++granted == context.getCluster().getQuorum() && context.getTerm() == term) {
+      onMajority.run();
+    }
+  }
+}
