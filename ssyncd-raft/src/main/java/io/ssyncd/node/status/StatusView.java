@@ -235,9 +235,18 @@ public final class StatusView {
   }
 
   /** Until a majority was there once a node holds nothing that it could write. */
-  private static String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
+  private String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
     if (log.commitIndex() == 0) {
       return "a majority of the members has yet to start, and to agree on a leader";
+    }
+    String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
+    if (Members.majorityAnswers(all)
+        && (log.leader() == null
+            || raft.warnings().stream().anyMatch(warning -> warning.code().equals(blocked)))) {
+      return "A majority responds, but this member hears no leader and commits nothing. If that"
+          + " lasts, check that every member can connect to this one at "
+          + config.log().self().text()
+          + ".";
     }
     return (Members.majorityAnswers(all)
             ? "a majority answers, and still nothing is committed: are hosts or disks slow?"

@@ -98,6 +98,16 @@ public enum WarningCatalogue {
       "Check that ssyncd runs on that host and that the network works.",
       "A member does not answer.",
       "Check the daemon on that host and the network to it."),
+  INBOUND_BLOCKED(
+      Topic.CLUSTER,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "Other members cannot connect to this host",
+      "Allow the cluster port in the firewalls, in both directions.",
+      "This member can connect to the members that the message names, but they cannot connect to"
+          + " it. It receives no entries while one of them leads, and cannot vote for them.",
+      "Allow the TCP port that the message names between all members, in both directions. See"
+          + " [Ports](operations.md#ports)."),
   LAG(
       Topic.CLUSTER,
       Severity.DEGRADED,
