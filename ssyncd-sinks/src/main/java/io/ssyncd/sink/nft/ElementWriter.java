@@ -8,13 +8,13 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.Refusal;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes a map while packets do: a chunk at a time, each in one transaction. What the kernel
@@ -33,6 +33,9 @@ final class ElementWriter {
   /** The ends of what took longer to send are looked at again. */
   private static final long SLOW_MS = 20;
 
+  /** After this many single elements were refused without a reason, the map is at fault. */
+  private static final int MAX_REFUSED_IN_A_ROW = 8;
+
   private final NftMaps maps;
   private final MapShape map;
   private final WriteOrder.Fence fence;
@@ -43,10 +46,11 @@ final class ElementWriter {
   private int expired;
   private int full;
 
-  /** Whether there was none in an earlier chunk: what is new is not even tried then. */
+  /** Whether the map is known to be full. New elements are then counted without being sent. */
   private boolean isFull;
 
   private int done;
+  private int refusedInARow;
 
   /**
    * @param there the elements that are there, by their keys, as far as they were looked at
@@ -120,6 +124,7 @@ final class ElementWriter {
     long began = System.nanoTime();
     List<Refusal> refusals = maps.write(map, replaced(some), some);
     if (refusals.isEmpty()) {
+      refusedInARow = 0;
       written.addAll(some);
       shorten(some, millisSince(began));
     } else if (tries == TRIES) {
@@ -128,7 +133,7 @@ final class ElementWriter {
       List<Element> rest = due(withoutRefused(some, refusals));
       int half = rest.size() / 2;
       put(rest.subList(0, half), tries + 1);
-      put(rest.subList(half, rest.size()), tries + 1);
+      put(due(rest.subList(half, rest.size())), tries + 1);
     }
   }
 
@@ -184,9 +189,6 @@ final class ElementWriter {
         if (tries == TRIES) {
           throw new IOException("the kernel refuses to delete elements: " + refusals.get(0).why());
         }
-        for (Refusal refusal : refusals) {
-          Bytes unused = named(refusal);
-        }
         look(rest);
         rest = rest.stream().filter(there::containsKey).toList();
       }
@@ -236,7 +238,11 @@ final class ElementWriter {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;
     for (Refusal refusal : refusals) {
-      Bytes key = named(refusal);
+      Bytes key = refusal.key() != null ? refusal.key() : inferRefusedKey(sent, refusal.why());
+      if (key == null) {
+        changed |= refusal.why() == Refusal.Why.GONE || refusal.why() == Refusal.Why.THERE;
+        continue;
+      }
       switch (refusal.why()) {
         case GONE, THERE -> changed = true;
         case FULL -> {
@@ -259,16 +265,24 @@ final class ElementWriter {
     return rest;
   }
 
-  /** The element that was refused; without one it is the map that is refused, or gone. */
-  private Bytes named(Refusal refusal) throws IOException {
-    Bytes key = refusal.key();
-    if (key != null) {
-      return key;
+  /**
+   * Finds the element behind a refusal that names none. Kernels without commit b53c11664250 (2022)
+   * never name it. The caller halves the write until one element remains.
+   *
+   * @return null if the write had several elements
+   * @throws IOException if the kernel apparently refuses every element of this map
+   */
+  private @Nullable Bytes inferRefusedKey(List<Element> sent, Refusal.Why why) throws IOException {
+    if (sent.size() > 1) {
+      return null;
     }
-    if (refusal.why() == Refusal.Why.GONE) {
-      throw new NoSuchFileException(map.name());
+    if (why == Refusal.Why.FULL) {
+      // Otherwise each remaining element would cost a failed transaction.
+      isFull = true;
+    } else if (why == Refusal.Why.OTHER && ++refusedInARow == MAX_REFUSED_IN_A_ROW) {
+      throw new IOException("the kernel refuses to change map " + map.name() + ": " + why);
     }
-    throw new IOException("the kernel refuses to change map " + map.name() + ": " + refusal.why());
+    return sent.get(0).key();
   }
 
   private void check() throws InterruptedException, FencedException {

@@ -42,6 +42,16 @@ final class MadeUpMaps implements NftMaps {
   /** By so much the next write is late: it takes as long, and what is left counts from its end. */
   long lateMs;
 
+  /** Whether a refusal names its element. Older kernels do not. */
+  boolean namesRefusedElements = true;
+
+  /** The elements that the kernel rejects as invalid. */
+  Predicate<Element> invalid = element -> false;
+
+  private List<Refusal> refusal(Bytes key, Why why) {
+    return List.of(new Refusal(namesRefusedElements ? key : null, why));
+  }
+
   void add(MapShape map) {
     shapes.put(map.name(), map);
     elements.put(map.name(), new LinkedHashMap<>());
@@ -96,15 +106,18 @@ final class MadeUpMaps implements NftMaps {
     Map<Bytes, Element> next = new LinkedHashMap<>(there(map));
     for (Bytes key : delete) {
       if (next.remove(key) == null) {
-        return List.of(new Refusal(key, Why.GONE));
+        return refusal(key, Why.GONE);
       }
     }
     for (Element each : add) {
+      if (invalid.test(each)) {
+        return refusal(each.key(), Why.OTHER);
+      }
       if (next.containsKey(each.key())) {
-        return List.of(new Refusal(each.key(), Why.THERE));
+        return refusal(each.key(), Why.THERE);
       }
       if (map.size() > 0 && next.size() == map.size()) {
-        return List.of(new Refusal(each.key(), Why.FULL));
+        return refusal(each.key(), Why.FULL);
       }
       next.put(
           each.key(),

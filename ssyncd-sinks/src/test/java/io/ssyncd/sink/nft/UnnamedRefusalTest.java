@@ -1,0 +1,104 @@
+package io.ssyncd.sink.nft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.node.WriteOrder.Fence;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.FieldType;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Writes to a kernel whose errors do not name the refused element. */
+class UnnamedRefusalTest extends NftSinkFixture {
+  private final List<Element> wanted =
+      IntStream.range(0, 2 * ElementWriter.CHUNK).mapToObj(i -> element(i, 60_000)).toList();
+
+  @BeforeEach
+  void useAnOldKernel() {
+    kernel.namesRefusedElements = false;
+  }
+
+  private Element element(int client, long leftMs) {
+    Bytes key = Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt(client).array());
+    return new Element(key, mark(0x200), LIFE, now + leftMs);
+  }
+
+  private ElementWriter writer(Map<Bytes, Element> believedPresent) {
+    return new ElementWriter(kernel, clients, Fence.NONE, new HashMap<>(believedPresent));
+  }
+
+  @Test
+  void keepsAnElementThatAPacketAddedAndReplacesOneThatExpired() throws Exception {
+    Element fromPacket = element(7, LIFE);
+    kernel.of(CLIENTS).put(fromPacket.key(), fromPacket);
+    Element expired = element(600, 1_000);
+    ElementWriter writer = writer(Map.of(expired.key(), expired));
+
+    writer.put(wanted, false);
+
+    assertThat(writer.written()).hasSize(wanted.size() - 1);
+    assertThat(writer.inPlace()).isEqualTo(1);
+    assertThat(kernel.of(CLIENTS)).hasSize(wanted.size()).containsValue(fromPacket);
+  }
+
+  @Test
+  void fillsAMapToItsSizeWithFewTransactions() throws Exception {
+    clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 137);
+    kernel.add(clients);
+    ElementWriter writer = writer(Map.of());
+
+    writer.put(wanted, false);
+
+    assertThat(kernel.of(CLIENTS).values()).containsExactlyElementsOf(wanted.subList(0, 137));
+    assertThat(writer.full()).isEqualTo(wanted.size() - 137);
+    assertThat(writer.failed()).isEmpty();
+    assertThat(kernel.writes).hasSizeLessThan(20);
+  }
+
+  @Test
+  void isolatesAnInvalidElement() throws Exception {
+    kernel.invalid = wanted.get(321)::equals;
+    ElementWriter writer = writer(Map.of());
+
+    writer.put(wanted, false);
+
+    assertThat(writer.failed()).containsOnlyKeys(wanted.get(321));
+    assertThat(kernel.of(CLIENTS)).hasSize(wanted.size() - 1);
+  }
+
+  @Test
+  void givesUpEarlyIfEveryElementIsRefused() {
+    kernel.invalid = element -> true;
+
+    assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))
+        .isInstanceOf(IOException.class)
+        .hasMessageContaining("refuses to change map " + CLIENTS);
+    assertThat(kernel.writes).hasSizeLessThan(30);
+  }
+
+  @Test
+  void deletesTheOtherElementsIfOneHasExpired() throws Exception {
+    wanted.subList(1, 10).forEach(each -> kernel.of(CLIENTS).put(each.key(), each));
+    List<Bytes> keys = wanted.subList(0, 10).stream().map(Element::key).toList();
+
+    assertThat(writer(Map.of()).remove(keys)).isEqualTo(9);
+    assertThat(kernel.of(CLIENTS)).isEmpty();
+  }
+
+  @Test
+  void stillReportsAMissingMap() {
+    kernel.remove(CLIENTS);
+
+    assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))
+        .isInstanceOf(NoSuchFileException.class);
+  }
+}
