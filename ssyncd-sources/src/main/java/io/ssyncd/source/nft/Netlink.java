@@ -29,6 +29,8 @@ final class Netlink implements Closeable {
   private static final int SOCK_CLOEXEC = 0x80000;
   private static final int NETLINK_NETFILTER = 12;
   private static final int SOL_SOCKET = 1;
+  private static final int SO_SNDBUF = 7;
+  private static final int SO_RCVBUF = 8;
   private static final int SO_RCVTIMEO = 20;
   private static final int SO_SNDBUFFORCE = 32;
   private static final int SO_RCVBUFFORCE = 33;
@@ -128,7 +130,7 @@ final class Netlink implements Closeable {
    * @param most bytes that may wait to be heard
    */
   void join(int group, int most) throws IOException {
-    set(SOL_SOCKET, SO_RCVBUFFORCE, most);
+    setBuffer(SO_RCVBUFFORCE, SO_RCVBUF, most);
     set(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group);
   }
 
@@ -199,7 +201,7 @@ final class Netlink implements Closeable {
   /** Sends all of these bytes as one packet, as a transaction has to be. */
   private void send(ByteBuffer messages) throws IOException {
     if (messages.remaining() > sendBuffer) {
-      set(SOL_SOCKET, SO_SNDBUFFORCE, messages.remaining());
+      setBuffer(SO_SNDBUFFORCE, SO_SNDBUF, messages.remaining());
       sendBuffer = messages.remaining();
     }
     calledMs = System.currentTimeMillis();
@@ -246,6 +248,21 @@ final class Netlink implements Closeable {
   /** Memory that the kernel can read and write, in the host's order. */
   static ByteBuffer direct(int bytes) {
     return ByteBuffer.allocateDirect(bytes).order(ByteOrder.nativeOrder());
+  }
+
+  /**
+   * Sizes a socket buffer. The forcing option needs CAP_NET_ADMIN in the initial user namespace,
+   * which root in an unprivileged container lacks. The plain option is capped at {@code
+   * net.core.rmem_max} or {@code wmem_max}; see socket(7).
+   */
+  private void setBuffer(int forcing, int plain, int bytes) throws IOException {
+    ByteBuffer value = direct(Integer.BYTES).putInt(0, bytes);
+    int result = LIBC.setsockopt(fd, SOL_SOCKET, forcing, value, Integer.BYTES);
+    if (result < 0 && error() == Errno.EPERM.intValue()) {
+      set(SOL_SOCKET, plain, bytes);
+    } else {
+      check("setsockopt", result);
+    }
   }
 
   private void set(int level, int name, int value) throws IOException {
