@@ -52,11 +52,14 @@ class DeafPoundTest {
     cluster.awaitThat("it is said that the Pound is deaf", () -> warned("pound-deaf"));
     cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
 
-    String cure = "kill -9 " + deaf.pound("f1").process().pid();
+    // The simulated Pound is a single process.
+    String cure = "Restart this Pound";
     Command.Result refused = deaf.ctl("switch", "master");
     assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
     assertThat(refused.err().replaceAll("\\s+", " ")).contains(cure);
-    assertThat(deaf.ctl("status").out()).contains("-> " + cure + ":");
+    assertThat(deaf.ctl("status").out())
+        .contains("-> Restart that Pound")
+        .doesNotContain("Run kill -9");
     deaf.ctl("switch", "master", "--force").ok();
     cluster.awaitThat(
         "leadership is handed on", () -> deaf.output().contains("handing leadership to"));

@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -100,16 +101,28 @@ final class LinkHealth {
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
-      // Pound's monitor listens nowhere: who does is the worker. -9, for at any other signal it
-      // takes the file of its control socket along.
-      all.add(
-          WarningCatalogue.POUND_DEAF.with(
-              config.socket()
-                  + ": Pound takes sessions but tells of none, until it has another worker: kill -9"
-                  + " "
-                  + now.peer().process().pid()
-                  + " (another node leads until then, if one can)",
-              WarningField.PID.is(now.peer().process().pid())));
+      all.add(deaf(config.socket(), now.peer().process()));
     }
+  }
+
+  /**
+   * Advises {@code kill -9} only if a monitor will replace the worker. Any other signal makes the
+   * worker delete Pound's control socket. Nothing is known of a Pound in another pid namespace,
+   * whose pid appears as 0.
+   */
+  static Warning deaf(Path socket, PeerProcess worker) {
+    String event =
+        socket + ": Pound accepts sessions but reports none, so they are not replicated.";
+    PeerProcess eldest = worker.monitor().orElse(null);
+    if (eldest == null) {
+      return WarningCatalogue.POUND_DEAF.with(event + " Restart this Pound.");
+    }
+    boolean monitored = !eldest.equals(worker);
+    String action =
+        monitored
+            ? " Its monitor starts a new worker after: kill -9 " + worker.pid()
+            : " Restart this Pound, which has no monitor process.";
+    return WarningCatalogue.POUND_DEAF.with(
+        event + action, WarningField.PID.is(worker.pid()), WarningField.MONITOR.is(monitored));
   }
 }

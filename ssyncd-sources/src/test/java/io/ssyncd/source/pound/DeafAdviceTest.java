@@ -1,0 +1,49 @@
+package io.ssyncd.source.pound;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+/** {@code pound-deaf} must not advise a signal that leaves the host without a Pound. */
+class DeafAdviceTest {
+  private static final Path SOCKET = Path.of("/tmp/shop.sock");
+
+  @Test
+  void advisesKillOnlyWhileTheWorkerHasAMonitor() throws Exception {
+    // A subshell has its parent's name and command line, as Pound's worker does.
+    Process monitor = new ProcessBuilder("sh", "-c", "( echo up; read y; exit 0 ); exit 0").start();
+    try {
+      assertThat(monitor.inputReader().readLine()).isEqualTo("up");
+      long worker = monitor.children().findFirst().orElseThrow().pid();
+
+      Warning monitored = deaf(worker);
+      assertThat(monitored.fields()).containsEntry("monitor", "true");
+      assertThat(monitored.text()).contains("kill -9 " + worker);
+      assertThat(WarningCatalogue.adviceFor(monitored)).contains("kill -9 " + worker);
+
+      Warning single = deaf(monitor.pid());
+      assertThat(single.fields()).containsEntry("monitor", "false");
+      assertThat(single.text()).contains("Restart this Pound").doesNotContain("kill");
+      assertThat(WarningCatalogue.adviceFor(single)).startsWith("Restart");
+    } finally {
+      monitor.getOutputStream().close();
+      monitor.waitFor();
+    }
+  }
+
+  /** {@code kill -9 0} would kill the operator's own process group. */
+  @Test
+  void namesNoPidOfAnotherPidNamespace() {
+    Warning warning = LinkHealth.deaf(SOCKET, new PeerProcess(0, 1));
+
+    assertThat(warning.fields()).isEmpty();
+    assertThat(warning.text()).contains("Restart this Pound").doesNotContain("kill");
+  }
+
+  private static Warning deaf(long pid) {
+    return LinkHealth.deaf(SOCKET, PeerProcess.running(pid).orElseThrow());
+  }
+}
