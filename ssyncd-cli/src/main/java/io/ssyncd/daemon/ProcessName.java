@@ -67,7 +67,9 @@ public final class ProcessName {
       }
       Files.createSymbolicLink(link, Path.of("/bin/cat"));
       // It reads from this process, which writes nothing.
-      return new ProcessBuilder(link.toString())
+      ProcessBuilder builder = new ProcessBuilder(link.toString());
+      builder.environment().clear();
+      return builder
           .redirectOutput(ProcessBuilder.Redirect.DISCARD)
           .redirectError(ProcessBuilder.Redirect.DISCARD)
           .start();

@@ -150,6 +150,8 @@ class Program {
     ProcessBuilder builder =
         new ProcessBuilder(Stream.concat(command.stream(), arguments.stream()).toList());
     builder.directory(new File("/")).environment().put("LC_ALL", "C");
+    // The variables of sd_notify(3) are meant for the daemon only.
+    builder.environment().keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
     return builder.start();
   }
 

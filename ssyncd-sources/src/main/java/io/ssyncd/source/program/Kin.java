@@ -26,8 +26,12 @@ public final class Kin {
   private final String run = UUID.randomUUID().toString();
   private final String mark = VARIABLE + "=" + run;
 
-  /** Marks what is going to be started. */
+  /**
+   * Marks the program that the builder will start. Also removes the variables of sd_notify(3),
+   * because systemd accepts notifications from the daemon only and logs a warning for all others.
+   */
   public ProcessBuilder mark(ProcessBuilder builder) {
+    builder.environment().keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
     builder.environment().put(VARIABLE, run);
     return builder;
   }
