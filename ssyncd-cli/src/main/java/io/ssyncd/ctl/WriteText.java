@@ -26,11 +26,16 @@ final class WriteText {
   static void print(Answer answer, ArrayNode kinds, Main tool) {
     JsonNode report = answer.result();
     if (!report.path("dryRun").asBoolean() && !tool.isRead()) {
-      for (String kind : written(report, kinds)) {
-        tool.printOld(line(kind, answer.exit() == 0 || isComplete(report, kind)));
-      }
+      oldLines(report, kinds, answer.exit() == 0).forEach(tool::printOld);
     }
     report(report).forEach(tool.err()::println);
+  }
+
+  /** Returns the old tool's line for each kind. */
+  static List<String> oldLines(JsonNode report, ArrayNode kinds, boolean succeeded) {
+    return written(report, kinds).stream()
+        .map(kind -> line(kind, succeeded || isComplete(report, kind)))
+        .toList();
   }
 
   /** What was asked for, and what else {@code all} was here. */
@@ -38,13 +43,7 @@ final class WriteText {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
     report.path("scopes").forEach(scope -> written.add(scope.path("kind").asText()));
-    for (String kind : KindWord.all()) {
-      for (JsonNode error : report.path("errors")) {
-        if (error.asText().startsWith(kind + " ")) {
-          written.add(kind);
-        }
-      }
-    }
+    report.path("errorsByKind").fieldNames().forEachRemaining(written::add);
     return written;
   }
 
@@ -62,10 +61,8 @@ final class WriteText {
     if (!report.path("result").asText().equals("partial")) {
       return false;
     }
-    for (JsonNode error : report.path("errors")) {
-      if (!isAboutAnother(error.asText(), kind)) {
-        return false;
-      }
+    if (hasError(report, kind)) {
+      return false;
     }
     for (JsonNode scope : report.path("scopes")) {
       if (scope.path("kind").asText().equals(kind)
@@ -76,10 +73,16 @@ final class WriteText {
     return true;
   }
 
-  /** What names no kind, such as a node that is behind, is about all of them. */
-  private static boolean isAboutAnother(String error, String kind) {
-    return KindWord.all().stream()
-        .anyMatch(other -> !other.equals(kind) && error.startsWith(other + " "));
+  /**
+   * An error without a kind, such as a node that is behind, concerns all kinds. A 1.0.0 daemon
+   * attributes no error to a kind, so no kind is reported as written beside one that failed.
+   */
+  private static boolean hasError(JsonNode report, String kind) {
+    int attributed = 0;
+    for (JsonNode count : report.path("errorsByKind")) {
+      attributed += count.asInt();
+    }
+    return report.path("errorsByKind").has(kind) || attributed < report.path("errors").size();
   }
 
   /** As people say it; JSON has the milliseconds. */
@@ -153,22 +156,14 @@ final class WriteText {
 
   /** A report names some records of each verb, and counts all of them. */
   private static void planned(JsonNode scope, List<String> lines) {
-    Map<String, Long> left = new LinkedHashMap<>();
-    left.put("write", scope.path("applied").asLong());
-    left.put("remove", scope.path("removed").asLong());
-    left.put("leave", scope.path("extra").asLong());
-    for (JsonNode planned : scope.path("planned")) {
-      String text = planned.asText();
-      lines.add("  would " + Foreign.shown(text));
-      left.computeIfPresent(text.split(" ", 2)[0], (verb, count) -> count - 1);
-    }
-    if (!scope.path("planned").isEmpty()) {
-      left.forEach(
-          (verb, count) -> {
-            if (count > 0) {
-              lines.add("  would " + verb + " " + count + " more");
-            }
-          });
+    JsonNode planned = scope.path("planned");
+    planned.forEach(each -> lines.add("  would " + Foreign.shown(each.asText())));
+    long all =
+        scope.path("applied").asLong()
+            + scope.path("removed").asLong()
+            + scope.path("extra").asLong();
+    if (!planned.isEmpty() && all > planned.size()) {
+      lines.add("  and " + (all - planned.size()) + " more");
     }
   }
 }

@@ -28,13 +28,33 @@ class WriteTextTest {
             "  would write 192.0.2.2: it is not there",
             "  would remove 192.0.2.3: to make room for newer ones",
             "  would leave 192.0.2.4: the cluster does not know it",
-            "  would write 998 more",
-            "  would leave 2 more");
+            "  and 1000 more");
   }
 
   @Test
   void aWriteNamesNothingAndThereforeNoRest() throws Exception {
     assertThat(report("{'kind':'http','scope':'shop','applied':5,'extra':1,'planned':[]}"))
         .noneMatch(line -> line.contains("would"));
+  }
+
+  private static List<String> oldLines(String errors) throws Exception {
+    ObjectMapper mapper = new ObjectMapper();
+    String json = "{'result':'partial','scopes':[{'kind':'http'}]," + errors + "}";
+    return WriteText.oldLines(
+        mapper.readTree(json.replace('\'', '"')), mapper.createArrayNode().add("http"), false);
+  }
+
+  @Test
+  void attributesErrorsToKindsWhateverTheirWording() throws Exception {
+    assertThat(oldLines("'errors':['http is not the cause'],'errorsByKind':{'nft':1}"))
+        .containsExactly("http session data written correclty", "error writing nft data");
+  }
+
+  @Test
+  void anErrorWithoutAKindFailsEveryKind() throws Exception {
+    assertThat(oldLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
+        .containsExactly("error writing http session data", "error writing nft data");
+    assertThat(oldLines("'errors':['from a 1.0.0 daemon']"))
+        .containsExactly("error writing http session data");
   }
 }

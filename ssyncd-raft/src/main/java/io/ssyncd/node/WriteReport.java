@@ -1,6 +1,10 @@
 package io.ssyncd.node;
 
+import io.ssyncd.session.Kind;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * What a write did, and to what state.
@@ -20,6 +24,7 @@ import java.util.List;
  * @param errors what kept sinks from being written, or not from all that the cluster holds, in
  *     words; each names its feed
  * @param notes what else should be known of it, in words
+ * @param errorsByKind how many of the errors concern one kind; the others concern all kinds
  */
 public record WriteReport(
     Result result,
@@ -33,11 +38,43 @@ public record WriteReport(
     long durationMs,
     List<ScopeReport> scopes,
     List<String> errors,
-    List<String> notes) {
+    List<String> notes,
+    Map<Kind, Integer> errorsByKind) {
   public WriteReport {
     scopes = List.copyOf(scopes);
     errors = List.copyOf(errors);
     notes = List.copyOf(notes);
+    errorsByKind = Collections.unmodifiableMap(new TreeMap<>(errorsByKind));
+  }
+
+  /** Creates a report whose errors concern all kinds. */
+  public WriteReport(
+      Result result,
+      boolean dryRun,
+      boolean lastKnown,
+      long stateAgeMs,
+      String node,
+      long index,
+      long term,
+      long epoch,
+      long durationMs,
+      List<ScopeReport> scopes,
+      List<String> errors,
+      List<String> notes) {
+    this(
+        result,
+        dryRun,
+        lastKnown,
+        stateAgeMs,
+        node,
+        index,
+        term,
+        epoch,
+        durationMs,
+        scopes,
+        errors,
+        notes,
+        Map.of());
   }
 
   /** How a write ended. */

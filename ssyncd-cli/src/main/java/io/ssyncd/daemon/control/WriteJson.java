@@ -28,6 +28,8 @@ final class WriteJson {
     report.scopes().forEach(scope -> scopes.add(scope(scope)));
     ArrayNode errors = node.putArray("errors");
     report.errors().forEach(errors::add);
+    ObjectNode errorsByKind = node.putObject("errorsByKind");
+    report.errorsByKind().forEach((kind, count) -> errorsByKind.put(kind.word(), count));
     ArrayNode notes = node.putArray("notes");
     report.notes().forEach(notes::add);
     return node;

@@ -168,7 +168,7 @@ public final class OperatorWrites {
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
-      draft.error(scope + " is not of the kinds that are to be written");
+      draft.error(scope.kind(), scope + " is not of the kinds that are to be written");
       return List.of();
     }
     List<Kind> order = config.promotion().write();
@@ -221,7 +221,7 @@ public final class OperatorWrites {
     } catch (ExecutionException e) {
       String text = Cause.text(Cause.of(e));
       String feed = local.feed().toString();
-      draft.error(text.startsWith(feed) ? text : feed + ": " + text);
+      draft.error(local.feed().kind(), text.startsWith(feed) ? text : feed + ": " + text);
       return false;
     } catch (InterruptedException e) {
       write.stop();

@@ -8,9 +8,12 @@ import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.Freshness;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** The report of an operator's write, in the making. Used by one thread. */
 final class WriteDraft {
@@ -23,6 +26,7 @@ final class WriteDraft {
   private final List<ScopeReport> reports = new ArrayList<>();
   private final List<String> errors = new ArrayList<>();
   private final List<String> notes = new ArrayList<>();
+  private final Map<Kind, Integer> errorsByKind = new HashMap<>();
   private boolean refusedWhileIngesting;
   private boolean failed;
   private long index;
@@ -96,6 +100,12 @@ final class WriteDraft {
     failed = true;
   }
 
+  /** Records an error that concerns only one kind. */
+  void error(Kind kind, String text) {
+    error(text);
+    errorsByKind.merge(kind, 1, Integer::sum);
+  }
+
   /** The process behind that feed is the one that this node collects from. */
   void refusedWhileIngesting(Feed feed) {
     errors.add(
@@ -103,6 +113,7 @@ final class WriteDraft {
             + ": refused, for this node leads and collects from that Pound: it holds what its"
             + " traffic made of it, and tells nothing of its traffic while it is written; sessions"
             + " would be lost (--force writes all the same)");
+    errorsByKind.merge(feed.kind(), 1, Integer::sum);
     refusedWhileIngesting = true;
   }
 
@@ -141,6 +152,7 @@ final class WriteDraft {
         (System.nanoTime() - beganNanos) / 1_000_000,
         reports,
         errors,
-        notes);
+        notes,
+        errorsByKind);
   }
 }

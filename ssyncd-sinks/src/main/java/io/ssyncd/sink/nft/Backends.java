@@ -54,7 +54,7 @@ final class Backends {
   /** A set of backends needs no timeout, but single keys. */
   private static Optional<String> objection(MapShape set, MapShape map) {
     return set.key().equals(map.data())
-        ? set.objection().filter(why -> why.contains("intervals"))
+        ? Optional.of("its keys are intervals").filter(unused -> set.intervals())
         : Optional.of("its keys are " + set.key() + ", not " + map.data());
   }
 

@@ -96,7 +96,8 @@ record Declaration(
         data.orElse(FieldTypes.NONE),
         timeoutMs,
         size,
-        objection());
+        objection(),
+        (flags & INTERVAL) != 0);
   }
 
   private Optional<String> objection() {

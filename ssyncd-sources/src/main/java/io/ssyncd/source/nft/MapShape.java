@@ -13,6 +13,7 @@ import java.util.Optional;
  * @param timeoutMs of elements that have none of their own; 0 if there is none
  * @param size the most elements that it takes; 0 if that is not declared
  * @param objection why its elements cannot be kept in the cluster; empty if they can
+ * @param intervals whether its keys are ranges instead of single values
  */
 public record MapShape(
     String name,
@@ -21,4 +22,18 @@ public record MapShape(
     FieldTypes data,
     long timeoutMs,
     int size,
-    Optional<String> objection) {}
+    Optional<String> objection,
+    boolean intervals) {
+
+  /** Describes a map or set whose keys are single values. */
+  public MapShape(
+      String name,
+      String identity,
+      FieldTypes key,
+      FieldTypes data,
+      long timeoutMs,
+      int size,
+      Optional<String> objection) {
+    this(name, identity, key, data, timeoutMs, size, objection, false);
+  }
+}
