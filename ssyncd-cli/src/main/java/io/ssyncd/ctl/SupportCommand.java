@@ -1,14 +1,17 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.node.warning.Redaction;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -21,10 +24,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -55,17 +60,11 @@ final class SupportCommand implements Callable<Integer> {
   private static final int METRICS_PATIENCE_MS = 10_000;
 
   /**
-   * Log and warnings name records as examples alone, at the end of a line or of a text: those of a
-   * kernel's table by the address of a client, and none by the key of a session.
+   * How 1.0.0 introduces a record or a hook's output. Its lines stay in the log after an upgrade.
+   * Later releases mark such data with {@link Redaction#quote}, so their wording is free to change.
    */
-  private static final String EXAMPLE = "for example: |cannot have \\d+ elements: ";
-
-  /** What a hook prints is its own, and may be anything. */
-  private static final String OF_A_HOOK = "Hooks: hook \\S+: ";
-
-  private static final Pattern IN_LOG = Pattern.compile("(" + EXAMPLE + "|" + OF_A_HOOK + ").*");
-  private static final Pattern IN_JSON =
-      Pattern.compile("(" + EXAMPLE + ")(?:[^\"\\\\]++|\\\\.)*+");
+  private static final Pattern QUOTE_OF_1_0 =
+      Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
 
   /** Arguments of hooks may be tokens. */
   private static final Pattern ARGUMENTS =
@@ -108,7 +107,7 @@ final class SupportCommand implements Callable<Integer> {
       progress.at("the log");
       archive.add("journal.txt", SupportCommand::journal);
       if (Files.exists(logFile)) {
-        archive.add("log.txt", () -> withoutExamples(IN_LOG, HostFacts.end(logFile)));
+        archive.add("log.txt", () -> withoutQuotes(HostFacts.end(logFile)));
       }
       progress.at("the host");
       archive.add(
@@ -183,14 +182,29 @@ final class SupportCommand implements Callable<Integer> {
       for (String examples : List.of("examples", "planned")) {
         status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
       }
-      return withoutExamples(IN_JSON, JsonText.of(status)) + "\n";
+      return JsonText.of(withoutQuotes(status)) + "\n";
     } catch (ControlException e) {
       throw new IOException(e.getMessage(), e);
     }
   }
 
-  private static String withoutExamples(Pattern example, String text) {
-    return example.matcher(text).replaceAll("$1(left out)");
+  /** Redacts every string of the document in place. */
+  private static JsonNode withoutQuotes(JsonNode node) {
+    if (node instanceof ObjectNode object) {
+      object.properties().forEach(field -> field.setValue(withoutQuotes(field.getValue())));
+    } else if (node instanceof ArrayNode array) {
+      for (int i = 0; i < array.size(); i++) {
+        array.set(i, withoutQuotes(array.get(i)));
+      }
+    }
+    return node.isTextual() ? TextNode.valueOf(withoutQuotes(node.asText())) : node;
+  }
+
+  private static String withoutQuotes(String text) {
+    return Arrays.stream(text.split("\n", -1))
+        .map(Redaction::withoutQuote)
+        .map(line -> QUOTE_OF_1_0.matcher(line).replaceFirst("$1(left out)"))
+        .collect(Collectors.joining("\n"));
   }
 
   private String metrics() throws IOException {
@@ -225,8 +239,7 @@ final class SupportCommand implements Callable<Integer> {
   }
 
   private static String journal() throws IOException {
-    return withoutExamples(
-        IN_LOG,
+    return withoutQuotes(
         HostFacts.said(
             List.of(
                 "journalctl",

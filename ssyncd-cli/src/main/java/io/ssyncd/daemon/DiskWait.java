@@ -5,6 +5,7 @@ import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Waiting;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -82,7 +83,7 @@ final class DiskWait {
         new Waiting(
             settings.node().name(),
             settings.node().log().cluster(),
-            "disk-full",
+            WarningCatalogue.DISK_FULL.code(),
             () -> why,
             () -> end.complete(Exit.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {

@@ -8,7 +8,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -104,7 +104,7 @@ final class TrustedFiles implements StatusPart {
     ways.forEach(
         (text, names) ->
             warnings.add(
-                WarningCode.OTHERS_CAN_CHANGE.with(String.join(", ", names) + ": " + text)));
+                WarningCatalogue.OTHERS_CAN_CHANGE.with(String.join(", ", names) + ": " + text)));
     return warnings;
   }
 

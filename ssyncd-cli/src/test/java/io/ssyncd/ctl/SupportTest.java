@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.ControlSocket;
 import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.node.warning.Redaction;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -35,7 +36,9 @@ class SupportTest {
     Path log =
         Files.writeString(
             dir.resolve("ssyncd.log"),
-            "WARN RecentSink: recent T1 is not complete, for example: "
+            "WARN Any: any wording "
+                + Redaction.quote("a\n" + CLIENT)
+                + "\nWARN RecentSink: recent T1 is not complete, for example: "
                 + CLIENT
                 + "\nINFO Hooks: hook changed: token="
                 + CLIENT
@@ -71,6 +74,7 @@ class SupportTest {
         .putArray("warnings")
         .addObject()
         .put("text", "map m cannot have 2 elements: \"a\" " + CLIENT + " is of another type");
+    status.withArray("warnings").addObject().put("text", "any wording " + Redaction.quote(CLIENT));
     return status;
   }
 
@@ -102,7 +106,8 @@ class SupportTest {
     try (ZipFile zip = new ZipFile(archive.toFile())) {
       assertThat(text(zip, "configuration.txt"))
           .contains("hooks.any = [/bin/true, ...]\n", "promotion.deadline = 10 s\n");
-      assertThat(text(zip, "status.json")).contains("\"refused\":1", "cannot have 2 elements");
+      assertThat(text(zip, "status.json"))
+          .contains("\"refused\":1", "cannot have 2 elements", "any wording (left out)");
       assertThat(text(zip, "metrics.txt")).isEqualTo("metrics.listen = off");
       assertThat(text(zip, "log.txt"))
           .endsWith("for example: (left out)\nINFO Hooks: hook changed: (left out)\nlast line\n");

@@ -2,6 +2,9 @@ package io.ssyncd.daemon.files;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,11 +70,11 @@ final class Sandbox {
     return missing.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            new Warning(
-                "files-sandbox",
+            WarningCatalogue.FILES_SANDBOX.with(
                 "file set "
                     + set.name()
                     + ": nothing goes live here, for the daemon's unit is too strict: "
-                    + String.join("; ", missing)));
+                    + String.join("; ", missing),
+                WarningField.SUBJECT.is(Subjects.ofFileSet(set.name()))));
   }
 }

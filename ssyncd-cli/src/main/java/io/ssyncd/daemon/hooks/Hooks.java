@@ -5,6 +5,8 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.program.ProgramRun;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -225,7 +227,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   private void ended(Run run, ProgramRun.End end) {
     String name = run.event().word();
     boolean good = end.result() == ProgramRun.Result.OK;
-    end.output().forEach(line -> log.info("hook {}: {}", name, line));
+    end.output().forEach(line -> log.info("hook {}: {}", name, Redaction.quote(line)));
     if (good) {
       log.info("hook {} for {} is done", name, run.variables().get("EVENT"));
     } else {
@@ -267,12 +269,11 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     lock.lock();
     try {
       List<Warning> all = new ArrayList<>();
-      failures.values().forEach(text -> all.add(new Warning("hook-failed", text)));
+      failures.values().forEach(text -> all.add(WarningCatalogue.HOOK_FAILED.with(text)));
       Long last = skippedNanos;
       if (last != null && System.nanoTime() - last < SKIP_SHOWN.toNanos()) {
         all.add(
-            new Warning(
-                "hook-skipped",
+            WarningCatalogue.HOOK_SKIPPED.with(
                 skipped
                     + " runs of hooks were left out: "
                     + MAX_WAITING

@@ -11,6 +11,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.sink.pair.BackupFigures;
 import io.ssyncd.sink.pair.BackupListener;
@@ -147,8 +148,7 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
         .ifPresent(
             report ->
                 all.add(
-                    new Warning(
-                        "import-disconnected",
+                    WarningCatalogue.IMPORT_DISCONNECTED.with(
                         "the old master "
                             + report.master()
                             + " is not reached, tried again: "

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.legacy;
 import io.ssyncd.daemon.control.Requests;
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -83,7 +84,7 @@ final class OldSocket implements AutoCloseable {
   List<Warning> warnings() {
     return problem.isEmpty()
         ? List.of()
-        : List.of(new Warning("legacy-socket", "control.legacy-socket: " + problem));
+        : List.of(WarningCatalogue.LEGACY_SOCKET.with("control.legacy-socket: " + problem));
   }
 
   private synchronized void look() {

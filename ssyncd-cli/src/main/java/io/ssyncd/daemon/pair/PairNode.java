@@ -13,6 +13,7 @@ import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -258,24 +259,21 @@ record PairNode(
     List<Warning> all = new ArrayList<>();
     boolean loopback = isLoopback(own);
     all.add(
-        new Warning(
-            "plain-text",
+        WarningCatalogue.PLAIN_TEXT.with(
             loopback
                 ? "a pair without a file talks in plain text, here over loopback only"
                 : "a pair without a file talks in plain text: whoever can read this network reads"
                     + " sessions; TLS takes a configuration file"));
     if (key.isEmpty() && !loopback) {
       all.add(
-          new Warning(
-              "no-key",
+          WarningCatalogue.NO_KEY.with(
               "--insecure: whoever reaches "
                   + own.text()
                   + " can become a member and rewrite sessions"));
     }
     if (resolve(own.host()).isAnyLocalAddress()) {
       all.add(
-          new Warning(
-              "all-addresses",
+          WarningCatalogue.ALL_ADDRESSES.with(
               "port "
                   + own.port()
                   + " is open on all addresses, for nobody said where the backup will be: -a IP"

@@ -4,6 +4,7 @@ import io.ssyncd.daemon.control.ControlSocket;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Waiting;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -90,7 +91,11 @@ public final class PairStart {
             PosixFilePermissions.fromString("rw-rw----"),
             Optional.empty(),
             new Waiting(
-                HostNetwork.name(), null, "not-a-member", start::lastWord, quit::countDown))) {
+                HostNetwork.name(),
+                null,
+                WarningCatalogue.NOT_A_MEMBER.code(),
+                start::lastWord,
+                quit::countDown))) {
       control.start();
       onAnswering.run();
       do {

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.settings;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.program.ProgramFile;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -61,8 +62,7 @@ final class FilesSection {
   private void exposed(Section files, boolean plainText) {
     if (plainText) {
       warnings.add(
-          new Warning(
-              "files-plain-text",
+          WarningCatalogue.FILES_PLAIN_TEXT.with(
               "files travel between members in plain text, private keys too: whoever can read this"
                   + " network has them, and whoever can change what is on its way is root on all"
                   + " members"));
@@ -143,8 +143,8 @@ final class FilesSection {
           .ifPresent(
               why ->
                   warnings.add(
-                      new Warning(
-                          "files-program", set.name(key) + " cannot be run as it is: " + why)));
+                      WarningCatalogue.FILES_PROGRAM.with(
+                          set.name(key) + " cannot be run as it is: " + why)));
     }
     return command;
   }

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.settings;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,8 +45,7 @@ final class LegacySection {
     listen.ifPresent(
         at ->
             warnings.add(
-                new Warning(
-                    "old-backups",
+                WarningCatalogue.OLD_BACKUPS.with(
                     "whoever comes from "
                         + allow
                         + " to "

@@ -7,6 +7,7 @@ import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -83,8 +84,7 @@ public record Settings(
     public List<Warning> warnings() {
       return mode.contains(PosixFilePermission.OTHERS_WRITE)
           ? List.of(
-              new Warning(
-                  "control-open",
+              WarningCatalogue.CONTROL_OPEN.with(
                   "control.mode lets everybody on this host operate the cluster, and clear it"))
           : List.of();
     }

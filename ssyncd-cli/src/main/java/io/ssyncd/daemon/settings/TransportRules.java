@@ -7,6 +7,7 @@ import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -98,10 +99,10 @@ final class TransportRules {
     }
     try {
       Credentials credentials = Credentials.load(files, self);
-      files.exposure().ifPresent(text -> warnings.add(new Warning("key-readable", text)));
+      files.exposure().ifPresent(text -> warnings.add(WarningCatalogue.KEY_READABLE.with(text)));
       credentials
           .endsSoon(Instant.now())
-          .ifPresent(text -> warnings.add(new Warning("certificate-expires", text)));
+          .ifPresent(text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.with(text)));
     } catch (CredentialsException e) {
       tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
     }
@@ -124,7 +125,8 @@ final class TransportRules {
             ? "cluster.tls is not stated: members talk in plain text, over loopback only"
             : "members talk in plain text: whoever can read this network reads sessions, and"
                 + " whoever can change what is on its way rewrites them";
-    warnings.add(new Warning("plain-text", cluster.has("key-file") ? text : text + ANYBODY_SPEAKS));
+    warnings.add(
+        WarningCatalogue.PLAIN_TEXT.with(cluster.has("key-file") ? text : text + ANYBODY_SPEAKS));
   }
 
   /** Whether members talk in plain text, and not all of them on this host. */

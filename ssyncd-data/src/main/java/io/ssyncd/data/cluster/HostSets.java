@@ -7,6 +7,9 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.Writers;
 import io.ssyncd.data.stream.StreamServer;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -121,8 +124,7 @@ final class HostSets {
       }
     } catch (IOException e) {
       deaf =
-          new Warning(
-              "data-port",
+          WarningCatalogue.DATA_PORT.with(
               "nobody can pull from here: data.port "
                   + cluster.config.port()
                   + ": "
@@ -133,7 +135,12 @@ final class HostSets {
   List<Warning> warnings() {
     return Stream.concat(
             Stream.ofNullable(deaf),
-            view.names().stream().flatMap(set -> view.warnings(set).stream()))
+            view.names().stream()
+                .flatMap(
+                    set ->
+                        view.warnings(set).stream()
+                            .map(
+                                each -> WarningField.SUBJECT.addTo(each, Subjects.ofDataset(set)))))
         .toList();
   }
 

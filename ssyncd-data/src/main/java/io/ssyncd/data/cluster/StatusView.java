@@ -7,6 +7,8 @@ import io.ssyncd.data.DatasetStatus.State;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,21 +93,22 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     for (ClusterLink.Member member : cluster.balancers()) {
       if (member.reachable() && state(member.name(), set).isEmpty()) {
         all.add(
-            new Warning("data-differ", member.name() + " does not have " + set + " in data.sets"));
+            WarningCatalogue.DATA_DIFFER.with(
+                member.name() + " does not have " + set + " in data.sets",
+                WarningField.MEMBER.is(member.name())));
       } else if (member.reachable()
           && !member.self()
           && state(member.name(), set).filter(Notice.State::failing).isPresent()) {
         all.add(
-            new Warning(
-                "data-behind",
-                set + ": a step fails on " + member.name() + ", whose status says why"));
+            WarningCatalogue.DATA_BEHIND.with(
+                set + ": a step fails on " + member.name() + ", whose status says why",
+                WarningField.MEMBER.is(member.name())));
       }
     }
     Catalogue catalogue = cluster.catalogue(set);
     if (catalogue == null) {
       all.add(
-          new Warning(
-              "data-not-started",
+          WarningCatalogue.DATA_NOT_STARTED.with(
               set
                   + " is not replicated before ssyncdctl data start "
                   + set
@@ -114,8 +117,8 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     }
     if (!isServing(set)) {
       all.add(
-          new Warning(
-              "data-not-live", set + " is live on no leader; it last was on " + catalogue.live()));
+          WarningCatalogue.DATA_NOT_LIVE.with(
+              set + " is live on no leader; it last was on " + catalogue.live()));
     }
     copies(set, catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
     return all;
@@ -125,27 +128,30 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     Duration age = copy.age();
     Catalogue.Copy known = catalogue.copies().get(copy.member());
     if (age == null || known == null) {
-      return List.of(new Warning("data-behind", set + ": " + copy.member() + " has no whole copy"));
+      return List.of(
+          WarningCatalogue.DATA_BEHIND.with(
+              set + ": " + copy.member() + " has no whole copy",
+              WarningField.MEMBER.is(copy.member())));
     }
     List<Warning> all = new ArrayList<>();
     if (age.compareTo(cluster.config.every().multipliedBy(3).plusMinutes(1)) > 0) {
       all.add(
-          new Warning(
-              "data-behind",
-              set + ": the copy on " + copy.member() + " is " + age.toMinutes() + " min old"));
+          WarningCatalogue.DATA_BEHIND.with(
+              set + ": the copy on " + copy.member() + " is " + age.toMinutes() + " min old",
+              WarningField.MEMBER.is(copy.member())));
     }
     Duration left = cluster.config.away().minus(since(known.seenMs()));
     if (!copy.reachable() && left.compareTo(NOTICE) < 0 && !facts(set).bookmarks()) {
       all.add(
-          new Warning(
-              "data-away",
+          WarningCatalogue.DATA_AWAY.with(
               set
                   + ": "
                   + copy.member()
                   + " may need a full copy "
                   + (left.isNegative()
                       ? "when it is back"
-                      : "unless it is back within " + left.toMinutes() + " min")));
+                      : "unless it is back within " + left.toMinutes() + " min"),
+              WarningField.MEMBER.is(copy.member())));
     }
     return all;
   }
@@ -158,16 +164,14 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     DataDriver.Facts facts = facts(set);
     if (!facts.aside().isEmpty()) {
       all.add(
-          new Warning(
-              "data-aside",
+          WarningCatalogue.DATA_ASIDE.with(
               set
                   + ": this host keeps what the live set may not have: "
                   + String.join(", ", facts.aside())));
     }
     if (!facts.nested().isEmpty()) {
       all.add(
-          new Warning(
-              "data-nested",
+          WarningCatalogue.DATA_NESTED.with(
               set + ": subvolumes within it are not copied, such as " + facts.nested().get(0)));
     }
     return all;
@@ -176,9 +180,9 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
   private static Warning warning(String set, Exception failure) {
     String text = set + ": " + failure.getMessage();
     return switch (DataException.reasonOf(failure)) {
-      case FULL -> new Warning("data-full", text);
-      case BUSY -> new Warning("data-busy", text);
-      default -> new Warning("data-failed", text);
+      case FULL -> WarningCatalogue.DATA_FULL.with(text);
+      case BUSY -> WarningCatalogue.DATA_BUSY.with(text);
+      default -> WarningCatalogue.DATA_FAILED.with(text);
     };
   }
 

@@ -5,6 +5,9 @@ import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,8 +36,19 @@ final class Warnings {
     return warnings.all;
   }
 
-  private void add(String code, String text) {
-    all.add(new Warning(code, "file set " + set.name() + ": " + text));
+  private void add(WarningCatalogue entry, String text) {
+    all.add(warning(entry, text));
+  }
+
+  private void addBehind(ClusterLink.Member member, String text) {
+    Warning warning = warning(WarningCatalogue.FILES_BEHIND, member.name() + text);
+    all.add(WarningField.MEMBER.addTo(warning, member.name()));
+  }
+
+  private Warning warning(WarningCatalogue entry, String text) {
+    return entry.with(
+        "file set " + set.name() + ": " + text,
+        WarningField.SUBJECT.is(Subjects.ofFileSet(set.name())));
   }
 
   private void ofMembers() {
@@ -61,28 +75,27 @@ final class Warnings {
       if (current != null && state.live() == current.number()) {
         copies.add(member.name());
         if (state.reloaded().is(current.number(), Progress.State.REFUSED)) {
-          add(
-              "files-behind",
-              member.name()
-                  + " holds the current version, and its service could not read it: "
+          addBehind(
+              member,
+              " holds the current version, and its service could not read it: "
                   + state.reloaded().why());
         }
       } else if (current != null && !state.text().isEmpty()) {
-        add("files-behind", member.name() + " does not hold the current version: " + state.text());
+        addBehind(member, " does not hold the current version: " + state.text());
       } else if (state.live() != 0 && !state.text().isEmpty()) {
-        add("files-behind", member.name() + ": " + state.text());
+        addBehind(member, ": " + state.text());
       }
     }
     if (!others.isEmpty()) {
       add(
-          "files-differ",
+          WarningCatalogue.FILES_DIFFER,
           others.entrySet().stream()
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
     if (members.size() > 1 && copies.size() == 1) {
       add(
-          "files-one-copy",
+          WarningCatalogue.FILES_ONE_COPY,
           copies.get(0) + " alone holds the current version: bring another member back");
     }
   }
@@ -101,7 +114,7 @@ final class Warnings {
     List<Path> aside = local.aside();
     if (!aside.isEmpty()) {
       add(
-          "files-aside",
+          WarningCatalogue.FILES_ASIDE,
           "what was edited on this host and came into no version is in "
               + aside.get(0)
               + (aside.size() > 1 ? " and " + (aside.size() - 1) + " more beside it" : "")
@@ -109,17 +122,21 @@ final class Warnings {
     }
     if (!local.tree().isWatched() && !local.isGone()) {
       add(
-          "files-unwatched",
+          WarningCatalogue.FILES_UNWATCHED,
           "the kernel has no watches left, so changes are found later: raise"
               + " fs.inotify.max_user_watches");
     }
     String unpublished = local.edits().problem();
     if (!local.unreadable().isEmpty()) {
-      add(local.isGone() ? "files-shrunk" : "files-unpublished", local.unreadable());
+      add(
+          local.isGone() ? WarningCatalogue.FILES_SHRUNK : WarningCatalogue.FILES_UNPUBLISHED,
+          local.unreadable());
     } else if (local.edits().reason() == RefusedException.Reason.SHRUNK) {
-      add("files-shrunk", unpublished + "; publish by hand, with --force, if that is meant");
+      add(
+          WarningCatalogue.FILES_SHRUNK,
+          unpublished + "; publish by hand, with --force, if that is meant");
     } else if (!unpublished.isEmpty()) {
-      add("files-unpublished", unpublished);
+      add(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
     }
   }
 }

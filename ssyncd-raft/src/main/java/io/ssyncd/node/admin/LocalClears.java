@@ -4,11 +4,11 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -162,7 +162,7 @@ public final class LocalClears implements TableListener {
             + " on this host: "
             + Cause.text(cause)
             + "; do so once more";
-    failures.put(local.feed(), WarningCode.CLEAR_FAILED.with(text));
+    failures.put(local.feed(), WarningCatalogue.CLEAR_FAILED.with(text));
     if (cause instanceof IOException) {
       log.warn(text);
     } else {

@@ -11,10 +11,10 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.ingest.TableLimits;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -139,7 +139,7 @@ public final class Snapshots {
     RestoreUnderWay under = table.restoring().orElse(null);
     return under == null
         ? null
-        : WarningCode.RESTORE_UNFINISHED.with(
+        : WarningCatalogue.RESTORE_UNFINISHED.with(
             "a restore of the table saved at "
                 + Instant.ofEpochMilli(under.savedAtMs())
                 + " is under way or was broken off, after "

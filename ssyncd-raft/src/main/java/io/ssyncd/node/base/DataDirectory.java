@@ -4,7 +4,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -184,7 +184,7 @@ public final class DataDirectory implements AutoCloseable {
       gone = null;
     } else if (gone == null) {
       Warning warning =
-          WarningCode.DATA_DIRECTORY_GONE.with(
+          WarningCatalogue.DATA_DIRECTORY_GONE.with(
               "the data directory "
                   + directory
                   + " was removed or replaced: what this node commits is kept in memory alone;"

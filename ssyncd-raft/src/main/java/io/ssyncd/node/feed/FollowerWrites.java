@@ -9,12 +9,12 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.Task;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -312,7 +312,7 @@ public final class FollowerWrites implements TableListener {
             .collect(Collectors.joining("; "));
     return paused.isEmpty()
         ? null
-        : WarningCode.NOT_KEPT_CURRENT.with(
+        : WarningCatalogue.NOT_KEPT_CURRENT.with(
             "not kept current on this node, though it follows: " + paused);
   }
 }

@@ -8,13 +8,13 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.Task;
 import io.ssyncd.node.base.TaskQueue;
 import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -451,13 +451,13 @@ public final class LocalFeed {
   public List<Warning> warnings() {
     if (endpoint == null) {
       return List.of(
-          WarningCode.FEED_REFUSED.with(feed + " cannot be opened on this host: " + refusal));
+          WarningCatalogue.FEED_REFUSED.with(feed + " cannot be opened on this host: " + refusal));
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.warning()).forEach(all::add);
     if (counters.unfitWithin(UNFIT_SHOWN, System.nanoTime())) {
       all.add(
-          WarningCode.UNFIT_CHANGES.with(
+          WarningCatalogue.UNFIT_CHANGES.with(
               feed + ": " + counters.unfitChanges() + " changes fit into no batch and were lost"));
     }
     all.addAll(source().warnings());

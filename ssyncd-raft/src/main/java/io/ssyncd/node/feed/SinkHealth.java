@@ -4,7 +4,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -170,11 +170,11 @@ public final class SinkHealth {
   /** What the operator should know of it; null if nothing. */
   synchronized @Nullable Warning warning() {
     if (state == SinkState.FAILED) {
-      return WarningCode.SINK_FAILED.with(feed + " could not be written: " + why);
+      return WarningCatalogue.SINK_FAILED.with(feed + " could not be written: " + why);
     }
     return state != SinkState.PARTIAL
         ? null
-        : WarningCode.SINK_PARTIAL.with(
+        : WarningCatalogue.SINK_PARTIAL.with(
             feed
                 + ": of the last write "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()

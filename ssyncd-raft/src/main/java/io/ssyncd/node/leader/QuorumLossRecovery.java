@@ -4,7 +4,6 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.Backoff;
@@ -14,6 +13,7 @@ import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.members.Members;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.time.Duration;
@@ -218,7 +218,7 @@ public final class QuorumLossRecovery {
     served = true;
     first = false; // what it learns by now is news to the cluster, whatever that holds
     warning =
-        WarningCode.SERVED_ALONE.with(
+        WarningCatalogue.SERVED_ALONE.with(
             "this node serves while no majority is in reach; what it learns meanwhile it brings to"
                 + " the cluster afterwards, if traffic still comes to it then");
     log.warn("serving without a majority");
@@ -262,7 +262,7 @@ public final class QuorumLossRecovery {
         && backFor >= linger.toNanos()) {
       // Two that were apart may both hold the address; one of them has let go of it by now.
       warning =
-          WarningCode.SERVED_ALONE.with(
+          WarningCatalogue.SERVED_ALONE.with(
               "this node served without a majority, and asks for leadership to bring what it"
                   + " learned meanwhile");
       transfers.ask(self, "traffic came here while no majority was in reach", pause);

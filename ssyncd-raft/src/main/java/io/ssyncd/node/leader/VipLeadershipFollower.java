@@ -3,8 +3,8 @@ package io.ssyncd.node.leader;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -50,7 +50,7 @@ public final class VipLeadershipFollower {
     moves = holdDown.moves();
     warning =
         holdDown.flaps()
-            ? WarningCode.VIP_FLAPS.with(
+            ? WarningCatalogue.VIP_FLAPS.with(
                 "the address comes to this host and leaves it again and again; leadership follows"
                     + " only when it has stayed for "
                     + pause.toMillis()

@@ -7,11 +7,11 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
 import io.ssyncd.table.SessionTable;
@@ -102,7 +102,7 @@ public final class Digests {
 
   public static @Nullable Warning warning(DigestReport report) {
     return report.differs()
-        ? WarningCode.DIGEST_DIFFERS.with(
+        ? WarningCatalogue.DIGEST_DIFFERS.with(
             "members hold different tables at index "
                 + report.index()
                 + ": "

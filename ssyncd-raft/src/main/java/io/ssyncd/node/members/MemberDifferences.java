@@ -4,7 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -43,7 +43,7 @@ public final class MemberDifferences {
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            WarningCode.MEMBERS_DIFFER.with(
+            WarningCatalogue.MEMBERS_DIFFER.with(
                 "the cluster's members are not those of this node's configuration file: "
                     + String.join("; ", all)));
   }

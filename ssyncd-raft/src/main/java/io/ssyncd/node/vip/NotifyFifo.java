@@ -2,7 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -172,7 +172,7 @@ final class NotifyFifo implements AutoCloseable {
             ? "it is missing; keepalived makes it at its start, if vrrp_notify_fifo names it"
             : String.valueOf(e.getMessage());
     Warning found =
-        WarningCode.NOTIFY_FIFO.with("keepalived is not heard by " + file + ": " + what);
+        WarningCatalogue.NOTIFY_FIFO.with("keepalived is not heard by " + file + ": " + what);
     if (!found.equals(warning)) {
       log.warn("{}", found.text());
     }

@@ -3,7 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -85,7 +85,7 @@ public final class TrackFile {
   public @Nullable Warning warning() {
     Long since = writingSince;
     if (since != null && System.nanoTime() - since >= HANGS.toNanos()) {
-      return WarningCode.TRACK_FILE.with(
+      return WarningCatalogue.TRACK_FILE.with(
           "keepalived is not told the truth: "
               + file
               + " is being written for more than "
@@ -138,7 +138,7 @@ public final class TrackFile {
       if (warning == null) {
         log.warn(text);
       }
-      warning = WarningCode.TRACK_FILE.with(text);
+      warning = WarningCatalogue.TRACK_FILE.with(text);
     } finally {
       writingSince = null;
     }

@@ -4,9 +4,26 @@ import io.ssyncd.node.Warning;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Applies the {@link Privacy} of the catalogue to a warning. */
+/** Keeps client data out of the status page and the support archive. */
 public final class Redaction {
+  /** Marks the rest of a line as private. Logs outlive releases, so this must never change. */
+  private static final String MARKER = "[private] ";
+
   private Redaction() {}
+
+  /**
+   * Marks a record or a program's output, which may identify a client. It must end the message that
+   * quotes it.
+   */
+  public static String quote(String data) {
+    return MARKER + data.replace('\n', ' ');
+  }
+
+  /** Returns one line without the data that {@link #quote} marked. */
+  public static String withoutQuote(String line) {
+    int start = line.indexOf(MARKER);
+    return start < 0 ? line : line.substring(0, start) + "(left out)";
+  }
 
   /**
    * Returns what may be shown without a password. No part of a private text is kept: it is replaced

@@ -3,6 +3,7 @@ package io.ssyncd.sink.nft;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.table.TableView;
@@ -17,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * while operators clear maps and load rules. Thread-safe.
  */
 final class Causes {
-  static final String MISSING = "nft-map-missing";
-  static final String DIFFERS = "nft-type-differs";
-  static final String FULL = "nft-map-full";
-  static final String UNAVAILABLE = "nft-unavailable";
+  static final String MISSING = WarningCatalogue.NFT_MAP_MISSING.code();
+  static final String DIFFERS = WarningCatalogue.NFT_TYPE_DIFFERS.code();
+  static final String FULL = WarningCatalogue.NFT_MAP_FULL.code();
+  static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
 
   /** From so many hundredths of a map's size on it is called full. */
   private static final int NEARLY = 90;

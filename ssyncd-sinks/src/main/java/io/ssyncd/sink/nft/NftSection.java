@@ -1,6 +1,7 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
@@ -62,8 +63,8 @@ public final class NftSection {
         .distinct()
         .map(
             glob ->
-                new Warning(
-                    "nft-maps-twice", "nft.maps names \"" + glob + "\" twice: is one missing?"))
+                WarningCatalogue.NFT_MAPS_TWICE.with(
+                    "nft.maps names \"" + glob + "\" twice: is one missing?"))
         .toList();
   }
 

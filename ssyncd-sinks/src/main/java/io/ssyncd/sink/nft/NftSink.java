@@ -6,6 +6,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.warning.Redaction;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -230,7 +231,12 @@ public final class NftSink implements SessionSink {
       warnings.warn(
           Causes.DIFFERS,
           map.name(),
-          "map " + map.name() + " cannot have " + differ + " elements: " + example);
+          "map "
+              + map.name()
+              + " cannot have "
+              + differ
+              + " elements: "
+              + Redaction.quote(example));
     }
     if (Causes.isNearlyFull(map, elements)) {
       warnings.warn(
@@ -269,7 +275,7 @@ public final class NftSink implements SessionSink {
       log.warn(
           "{} is not complete, for example: {}",
           report.scope(),
-          report.examples().stream().findFirst().orElse(""));
+          Redaction.quote(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

@@ -3,6 +3,7 @@ package io.ssyncd.sink.pair;
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
@@ -128,19 +129,17 @@ public final class BackupListener implements AutoCloseable {
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     if (!problem.isEmpty()) {
-      all.add(new Warning("old-backups-not-served", problem));
+      all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.with(problem));
     }
     long ids = counters.notSent().getOrDefault("id-over-255", 0L);
     if (ids > 0 && !links.isEmpty()) {
       all.add(
-          new Warning(
-              "old-backup-ids",
+          WarningCatalogue.OLD_BACKUP_IDS.with(
               ids + " changes were not sent to old backups: an id over 255 would be another's"));
     }
     if (links.stream().anyMatch(BackupLink::lacks)) {
       all.add(
-          new Warning(
-              "old-backup-places",
+          WarningCatalogue.OLD_BACKUP_PLACES.with(
               "old backups are not told of sessions whose service or backend this host's pound.cfg"
                   + " does not have: "
                   + counters.notSent().get(BackupFrames.NO_PLACE)
@@ -148,8 +147,7 @@ public final class BackupListener implements AutoCloseable {
     }
     if (counters.oneService() && !links.isEmpty()) {
       all.add(
-          new Warning(
-              "old-backup-services",
+          WarningCatalogue.OLD_BACKUP_SERVICES.with(
               "an old backup keeps one service of each listener, that whose first session came"
                   + " last: it cannot take over for the others"));
     }

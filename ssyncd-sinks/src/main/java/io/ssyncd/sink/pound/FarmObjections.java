@@ -1,6 +1,7 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmConfigException;
 import io.ssyncd.source.pound.PoundctlTool;
@@ -28,8 +29,7 @@ final class FarmObjections {
   private void lookAt(String farm, Path config, boolean hasTool) {
     if (!Files.exists(config)) {
       warnings.add(
-          new Warning(
-              "no-configuration",
+          WarningCatalogue.NO_CONFIGURATION.with(
               String.format(
                   "http.farms.%s.config %s does not exist: until it does, the farm's sessions are"
                       + " collected here, but never written",
@@ -40,8 +40,7 @@ final class FarmObjections {
       FarmConfig read = FarmConfig.read(config, farm);
       if (read.globalSessions()) {
         warnings.add(
-            new Warning(
-                "global-sessions",
+            WarningCatalogue.GLOBAL_SESSIONS.with(
                 config
                     + " keeps sessions in services outside of listeners: Pound does not tell where"
                     + " they belong, so they are lost at a failover; move these services into"
@@ -49,15 +48,14 @@ final class FarmObjections {
       }
       if (!hasTool) {
         warnings.add(
-            new Warning(
-                "maintenance-unknown",
+            WarningCatalogue.MAINTENANCE_UNKNOWN.with(
                 "http.farms."
                     + farm
                     + ".poundctl is not set: a service or backend that is disabled by poundctl is"
                     + " enabled again after a failover"));
       }
     } catch (FarmConfigException e) {
-      warnings.add(new Warning("configuration-error", String.valueOf(e.getMessage())));
+      warnings.add(WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
     }
   }
 
@@ -66,8 +64,7 @@ final class FarmObjections {
         .ifPresent(
             why ->
                 warnings.add(
-                    new Warning(
-                        "poundctl-failed",
+                    WarningCatalogue.POUNDCTL_FAILED.with(
                         "http.farms.%s.poundctl.program cannot be: %s; until it can, writes are read back by a dump alone"
                             .formatted(farm, why))));
   }

@@ -2,6 +2,7 @@ package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Poundctl;
@@ -44,7 +45,7 @@ final class PoundctlReadBack {
       return listing;
     } catch (IOException e) {
       String text = feed + ": " + e.getMessage() + "; read back by a dump alone";
-      failed = new Warning("poundctl-failed", text);
+      failed = WarningCatalogue.POUNDCTL_FAILED.with(text);
       log.warn(text);
       tally.note(text);
       return null;
@@ -56,7 +57,8 @@ final class PoundctlReadBack {
     Optional<String> objection = ProgramFile.objection(tool.program());
     if (objection.isPresent()) {
       String text = feed + ": poundctl is not run: " + objection.get();
-      failed = new Warning("poundctl-failed", text + "; writes are read back by a dump alone");
+      failed =
+          WarningCatalogue.POUNDCTL_FAILED.with(text + "; writes are read back by a dump alone");
     } else if (unfit) {
       failed = null;
     }

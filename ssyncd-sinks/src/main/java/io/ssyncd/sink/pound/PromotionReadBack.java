@@ -2,7 +2,7 @@ package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
@@ -82,7 +82,7 @@ final class PromotionReadBack {
               + count
               + " were missing in its Pound a moment later, or at another backend";
       log.warn(text);
-      missing = new Missing(WarningCode.SINK_PARTIAL.with(text), System.nanoTime());
+      missing = new Missing(WarningCatalogue.SINK_PARTIAL.with(text), System.nanoTime());
     }
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.recent.KernelTables;
@@ -32,11 +33,10 @@ final class Causes {
     if (held == null) {
       return false;
     }
-    return switch (code) {
-      case "table-missing" ->
-          count(held, table) == 0 || isThere(table) || tables.isElsewhere(table);
-      case "table-limit" -> count(held, table) <= tables.module().room();
-      case "xt-recent-missing" -> areElsewhere(held) || areThere();
+    return switch (WarningCatalogue.find(code).orElseThrow()) {
+      case TABLE_MISSING -> count(held, table) == 0 || isThere(table) || tables.isElsewhere(table);
+      case TABLE_LIMIT -> count(held, table) <= tables.module().room();
+      case XT_RECENT_MISSING -> areElsewhere(held) || areThere();
       default -> held.count(Kind.RECENT) == 0;
     };
   }

@@ -4,6 +4,8 @@ import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
@@ -71,7 +73,10 @@ final class OrderedWrite {
     }
     String why =
         tables.selects(name) ? "no rule names table " + name : "recent.tables leaves out " + name;
-    warnings.warn("table-missing", name, why + "; " + count + " entries are not written");
+    warnings.warn(
+        WarningCatalogue.TABLE_MISSING.code(),
+        name,
+        why + "; " + count + " entries are not written");
     return new ScopeReport.Tally(scope)
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
@@ -124,7 +129,7 @@ final class OrderedWrite {
     } catch (IOException e) {
       if (!entries.isEmpty()) {
         notes.noClock(e);
-        warnings.warn("jiffies-clock", "", String.valueOf(e.getMessage()));
+        warnings.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
       }
     }
     Command command = probe.command(table, module, entries, rows, moment, order.dryRun());
@@ -142,7 +147,9 @@ final class OrderedWrite {
             module.room(),
             tables.nowMs());
     WritePlan plan = WritePlan.of(entries, rows, in);
-    notes.limits(entries).ifPresent(text -> warnings.warn("table-limit", table.name(), text));
+    notes
+        .limits(entries)
+        .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
     notes.keeps(plan, in);
     count(plan, table.name(), in.room(), tally);
     if (order.dryRun()) {
@@ -198,7 +205,7 @@ final class OrderedWrite {
       log.warn(
           "{} is not complete, for example: {}",
           report.scope(),
-          report.examples().stream().findFirst());
+          Redaction.quote(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

@@ -3,6 +3,7 @@ package io.ssyncd.sink.recent;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.RecentEntry;
@@ -55,8 +56,7 @@ public final class RecentEndpoints implements EndpointFactory {
         .map(
             why ->
                 List.of(
-                    new Warning(
-                        "conntrack-failed",
+                    WarningCatalogue.CONNTRACK_FAILED.with(
                         "recent.conntrack: "
                             + why
                             + ": new clients are seen when tables are polled")))

@@ -6,6 +6,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -168,9 +169,9 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     try {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
-      if (!causes.isOver("xt-recent-missing", "")) {
+      if (!causes.isOver(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
         String why = "no folder of tables, xt_recent is not loaded: " + e.getFile();
-        warnings.warn("xt-recent-missing", "", why);
+        warnings.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", why);
       }
       return new TreeSet<>();
     }

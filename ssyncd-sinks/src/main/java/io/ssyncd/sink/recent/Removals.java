@@ -2,6 +2,7 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
@@ -167,7 +168,7 @@ final class Removals implements AutoCloseable {
     if (warning == null) {
       log.warn(text);
     }
-    return new Warning("removal-failed", text);
+    return WarningCatalogue.REMOVAL_FAILED.with(text);
   }
 
   private void sweep(KernelTable table, Duration persistence, TableView held) throws IOException {

@@ -1,6 +1,7 @@
 package io.ssyncd.source.nft;
 
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -148,7 +149,7 @@ final class FollowedMaps {
               + held
               + " elements of it are written back";
       log.warn(text);
-      boolean unused = health.warn("table-emptied", map.name(), text);
+      boolean unused = health.warn(WarningCatalogue.TABLE_EMPTIED.code(), map.name(), text);
       emptied = true;
     }
   }
@@ -161,9 +162,10 @@ final class FollowedMaps {
   }
 
   private void nameTheMissing(Set<String> there) {
-    health.clear("nft-map-missing");
+    health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
     for (String glob : config.maps().unfit(there)) {
-      health.warn("nft-map-missing", glob, "nft.maps: there is no map " + glob);
+      health.warn(
+          WarningCatalogue.NFT_MAP_MISSING.code(), glob, "nft.maps: there is no map " + glob);
     }
     config
         .backends()
@@ -171,7 +173,7 @@ final class FollowedMaps {
             (glob, set) -> {
               if (!there.contains(set)) {
                 health.warn(
-                    "nft-map-missing",
+                    WarningCatalogue.NFT_MAP_MISSING.code(),
                     set,
                     "nft.backends: there is no set "
                         + set
@@ -186,7 +188,7 @@ final class FollowedMaps {
               String name = scope.name();
               if (scope.kind() == Kind.NFT && config.maps().match(name) && !there.contains(name)) {
                 health.warn(
-                    "nft-map-missing",
+                    WarningCatalogue.NFT_MAP_MISSING.code(),
                     name,
                     "there is no map " + name + "; its " + count + " elements stay in the cluster");
               }

@@ -1,6 +1,7 @@
 package io.ssyncd.source.polled;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -80,12 +81,12 @@ public final class SourceHealth {
   /** A table is read again after so long. */
   public void pause(String table, long nanos) {
     if (nanos <= slowNanos) {
-      clear("table-slow", table);
+      clear(WarningCatalogue.TABLE_SLOW.code(), table);
       return;
     }
     long ms = nanos / 1_000_000;
     String text = "table " + table + " is so long that it is read only every " + ms + " ms";
-    boolean unused = warn("table-slow", table, text);
+    boolean unused = warn(WarningCatalogue.TABLE_SLOW.code(), table, text);
   }
 
   /** Takes a warning back. */

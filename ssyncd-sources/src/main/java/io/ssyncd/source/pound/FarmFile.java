@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.nio.file.Files;
@@ -95,12 +96,13 @@ public final class FarmFile {
     }
     Path file = path.get();
     if (!Files.exists(file)) {
-      return new Reading(last, new Warning("no-configuration", file + " does not exist"));
+      return new Reading(last, WarningCatalogue.NO_CONFIGURATION.with(file + " does not exist"));
     }
     try {
       return new Reading(PoundFarm.read(file, farm), null);
     } catch (FarmConfigException e) {
-      return new Reading(last, new Warning("configuration-error", String.valueOf(e.getMessage())));
+      return new Reading(
+          last, WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
     }
   }
 
@@ -157,8 +159,7 @@ public final class FarmFile {
     PoundFarm pending = pending();
     if (pending != null) {
       all.add(
-          new Warning(
-              "restart-pending",
+          WarningCatalogue.RESTART_PENDING.with(
               pending.config().file()
                   + " says other services, backends or sessions than when Pound read it; what is"
                   + " new in it counts once that Pound is restarted"));
@@ -166,8 +167,7 @@ public final class FarmFile {
     PoundFarm known = farm();
     if (known != null && known.config().globalSessions()) {
       all.add(
-          new Warning(
-              "global-sessions",
+          WarningCatalogue.GLOBAL_SESSIONS.with(
               path.map(Path::toString).orElse(farm)
                   + " keeps sessions in services outside of listeners, and Pound does not tell"
                   + " where they belong: they are lost at a failover; move these services into"

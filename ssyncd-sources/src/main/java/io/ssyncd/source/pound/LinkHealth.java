@@ -82,8 +82,7 @@ final class LinkHealth {
     }
     if (mirror.size() >= mirror.bound()) {
       all.add(
-          new Warning(
-              "pound-sessions-limit",
+          WarningCatalogue.POUND_SESSIONS_LIMIT.with(
               config.socket() + ": Pound holds more sessions than the limit of " + mirror.bound()));
     }
     Garbage seen = garbage;
@@ -97,7 +96,7 @@ final class LinkHealth {
 
   private void addOf(PoundConnection now, List<Warning> all) {
     if (now.stalled()) {
-      all.add(new Warning("pound-stalled", config.socket() + ": Pound does not answer"));
+      all.add(WarningCatalogue.POUND_STALLED.with(config.socket() + ": Pound does not answer"));
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {

@@ -1,6 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.pound.PoundState.Part;
 import java.io.IOException;
@@ -169,8 +170,7 @@ public final class MaintenanceLink {
   }
 
   private Warning tooMany() {
-    return new Warning(
-        "maintenance-unknown",
+    return WarningCatalogue.MAINTENANCE_UNKNOWN.with(
         "http "
             + link.config().farm()
             + ": more than "
@@ -181,8 +181,7 @@ public final class MaintenanceLink {
 
   private void fail(String what, IOException e) {
     Warning now =
-        new Warning(
-            "maintenance-unknown",
+        WarningCatalogue.MAINTENANCE_UNKNOWN.with(
             "http " + link.config().farm() + ": " + what + ": " + e.getMessage());
     if (!now.equals(failed)) {
       log.warn(now.text());

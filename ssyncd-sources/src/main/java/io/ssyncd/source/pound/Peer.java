@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -29,7 +30,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
     int uid = credentials.getUid();
     if (!owner.allows(uid)) {
       throw new LinkException(
-          "pound-peer-refused",
+          WarningCatalogue.POUND_PEER_REFUSED.code(),
           path + " belongs to a process of uid " + uid + ", not to " + owner.text());
     }
     int pid = credentials.getPid();
@@ -42,14 +43,16 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
             .orElseThrow(
                 () ->
                     new LinkException(
-                        "pound-unreachable", path + ": its process " + pid + " is gone"));
+                        WarningCatalogue.POUND_UNREACHABLE.code(),
+                        path + ": its process " + pid + " is gone"));
     long configured =
         process
             .configuredAtMs()
             .orElseThrow(
                 () ->
                     new LinkException(
-                        "pound-unreachable", path + ": its process " + pid + " is gone"));
+                        WarningCatalogue.POUND_UNREACHABLE.code(),
+                        path + ": its process " + pid + " is gone"));
     return new Peer(process, uid, configured);
   }
 }

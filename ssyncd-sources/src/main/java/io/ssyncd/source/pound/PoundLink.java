@@ -1,6 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.HttpKey;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -95,7 +96,8 @@ public final class PoundLink implements AutoCloseable {
     if (now == null) {
       Warning why = health.problem();
       throw why == null
-          ? new LinkException("pound-unreachable", path + ": not connected yet")
+          ? new LinkException(
+              WarningCatalogue.POUND_UNREACHABLE.code(), path + ": not connected yet")
           : new LinkException(why.code(), why.text());
     }
     return now;
@@ -223,7 +225,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   private Warning unreachable(@Nullable String why) {
-    return new Warning("pound-unreachable", path + ": " + why);
+    return WarningCatalogue.POUND_UNREACHABLE.with(path + ": " + why);
   }
 
   /** Follows one connection to its end; says whether it was of use. */
@@ -236,7 +238,7 @@ public final class PoundLink implements AutoCloseable {
       now.run(buffer, dump -> dumped(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
-      end = new Warning("pound-garbage", path + ": " + e.getMessage());
+      end = WarningCatalogue.POUND_GARBAGE.with(path + ": " + e.getMessage());
       health.garbage(end);
     } catch (IOException e) {
       end = unreachable(e.getMessage());

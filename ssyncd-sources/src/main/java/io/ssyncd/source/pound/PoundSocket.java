@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -40,7 +41,8 @@ final class PoundSocket implements Closeable {
    */
   static PoundSocket connect(Path path) throws IOException {
     if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
-      throw new LinkException("pound-socket-invalid", path + " is a directory, not a socket");
+      throw new LinkException(
+          WarningCatalogue.POUND_SOCKET_INVALID.code(), path + " is a directory, not a socket");
     }
     UnixSocketChannel channel = UnixSocketChannel.create();
     boolean connected = false;
@@ -48,14 +50,15 @@ final class PoundSocket implements Closeable {
       channel.setOption(UnixSocketOptions.SO_SNDTIMEO, (int) PATIENCE.toMillis());
       connected = channel.connect(new UnixSocketAddress(path.toString()));
       if (!connected) {
-        throw new LinkException("pound-unreachable", path + ": no room in its backlog");
+        throw new LinkException(
+            WarningCatalogue.POUND_UNREACHABLE.code(), path + ": no room in its backlog");
       }
       return new PoundSocket(channel);
     } catch (LinkException e) {
       throw e;
     } catch (IOException e) {
       throw new LinkException(
-          "pound-unreachable",
+          WarningCatalogue.POUND_UNREACHABLE.code(),
           path
               + ": "
               + lowerCase(String.valueOf(e.getMessage()))

@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.program.Kin;
 import io.ssyncd.source.program.ProgramFile;
@@ -46,7 +47,7 @@ final class ConntrackEvents {
 
   private static final long TO_END_MS = 1_000;
   private static final int LAST_WORDS = 200;
-  private static final String CODE = "conntrack-failed";
+  private static final String CODE = WarningCatalogue.CONNTRACK_FAILED.code();
   private static final Logger log = LoggerFactory.getLogger(ConntrackEvents.class);
 
   private final Conntrack config;

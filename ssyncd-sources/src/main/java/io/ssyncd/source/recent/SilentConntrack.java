@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,7 +24,7 @@ final class SilentConntrack {
 
   static final Path SWITCH = Path.of("/proc/sys/net/netfilter/nf_conntrack_events");
 
-  private static final String CODE = "conntrack-silent";
+  private static final String CODE = WarningCatalogue.CONNTRACK_SILENT.code();
   private static final Logger log = LoggerFactory.getLogger(SilentConntrack.class);
 
   private final BooleanSupplier silent;

@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
@@ -78,16 +79,16 @@ final class TablePresence {
     try {
       List<String> names = tables.names();
       health.connected(true);
-      health.clear("xt-recent-missing");
+      health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
       return names;
     } catch (IOException e) {
       health.connected(false);
       if (areElsewhere()) {
-        health.clear("xt-recent-missing");
+        health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
       String text = "no tables can be read, xt_recent may not be loaded: " + e;
-      if (health.warn("xt-recent-missing", "", text)) {
+      if (health.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", text)) {
         log.warn(text);
       }
       return List.of();
@@ -134,7 +135,7 @@ final class TablePresence {
   }
 
   private void nameTheMissing() {
-    health.clear("table-missing");
+    health.clear(WarningCatalogue.TABLE_MISSING.code());
     reporter
         .table()
         .counts()
@@ -146,7 +147,7 @@ final class TablePresence {
                   && !present.contains(name)
                   && !tables.isElsewhere(name)) {
                 health.warn(
-                    "table-missing",
+                    WarningCatalogue.TABLE_MISSING.code(),
                     name,
                     "no rule names table "
                         + name

@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.polled.SourceHealth;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import org.slf4j.LoggerFactory;
 
 /** One look at a table, held against what is known of it. Needs the table's lock. */
 final class TableReading implements RowHandler {
-  private static final String HITS = "table-hits";
+  private static final String HITS = WarningCatalogue.TABLE_HITS.code();
   private static final Logger log = LoggerFactory.getLogger(TableReading.class);
 
   private final KernelTable table;
