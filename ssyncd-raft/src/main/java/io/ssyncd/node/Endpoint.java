@@ -33,6 +33,14 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
+   * Passes the leader's {@link #configurationDigest} to this endpoint, repeatedly, for {@link
+   * #readiness}. It is not called while no leader is known. Never blocks.
+   *
+   * @param digest empty if this member leads, or if the leader has none
+   */
+  default void learnLeadersConfiguration(Optional<String> digest) {}
+
+  /**
    * Takes what operators cleared from the cluster out of the process behind it as well, where that
    * can be done: the kernel's tables can be emptied, a Pound cannot. Called by the thread that
    * writes the sink.

@@ -51,6 +51,18 @@ final class Backends {
     return known::contains;
   }
 
+  /** Returns the name of the map's set of backends if that set exists and has no element. */
+  Optional<String> emptySet(MapShape map, NftMaps maps) throws IOException {
+    String name = set(map.name());
+    Optional<MapShape> set = name == null ? Optional.empty() : maps.find(name);
+    if (set.isEmpty() || objection(set.get(), map).isPresent()) {
+      return Optional.empty();
+    }
+    Set<Bytes> known = new HashSet<>();
+    maps.list(set.get(), each -> known.add(each.key()));
+    return set.filter(unused -> known.isEmpty()).map(MapShape::name);
+  }
+
   /** A set of backends needs no timeout, but single keys. */
   private static Optional<String> objection(MapShape set, MapShape map) {
     return set.key().equals(map.data())

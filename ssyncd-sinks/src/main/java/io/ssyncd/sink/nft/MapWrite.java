@@ -102,6 +102,11 @@ final class MapWrite {
     return there.size();
   }
 
+  /** Adds what this write left in place to the sample, and takes out what it removed. */
+  void update(ElementSample sample) {
+    sample.update(there.values().stream().filter(each -> wanted.has(each.key())), dropped);
+  }
+
   /** What a write would find: who is there already needs no room. */
   private int foresee() {
     int staying = there.size() - dropped.size();

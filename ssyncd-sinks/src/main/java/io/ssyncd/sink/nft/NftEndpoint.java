@@ -2,16 +2,22 @@ package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftSource;
+import io.ssyncd.source.recent.ProcTables;
+import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -21,9 +27,13 @@ import java.util.stream.Stream;
 
 /** This host's nftables maps: source and sink. */
 public final class NftEndpoint implements Endpoint {
+  /** Without netlink, each check runs the nft program several times. */
+  private static final Duration PROGRAM_INTERVAL = Duration.ofSeconds(5);
+
   private final NftSource source;
   private final SharedMaps maps;
   private final NftSink sink;
+  private final ReadinessPoller readiness;
 
   /** The maps of the running kernel. */
   public NftEndpoint(NftConfig config) {
@@ -36,6 +46,33 @@ public final class NftEndpoint implements Endpoint {
     WrittenMaps written = new WrittenMaps(maps);
     this.source = new NftSource(config, opener, written::isAnew);
     this.sink = new NftSink(config, maps, written, source::has);
+    NftReadiness check =
+        new NftReadiness(
+            config,
+            opener,
+            new Forwarding(Path.of("/proc/sys/net")),
+            new ProcTables(RecentConfig.defaults().procDir()));
+    this.readiness =
+        new ReadinessPoller(
+            "the nftables maps",
+            HostMaps.withoutNetlink().isEmpty() ? ReadinessPoller.INTERVAL : PROGRAM_INTERVAL,
+            new ReadinessPoller.Check() {
+              @Override
+              public Readiness run(TableView table) throws IOException {
+                written.verify();
+                return check.run(table);
+              }
+
+              @Override
+              public void close() {
+                check.close();
+              }
+            });
+  }
+
+  @Override
+  public Optional<Readiness> readiness(TableView table) {
+    return Optional.of(readiness.get(table));
   }
 
   @Override
@@ -87,6 +124,7 @@ public final class NftEndpoint implements Endpoint {
   /** Stops the source; the kernel notices nothing. */
   @Override
   public void close() {
+    readiness.close();
     source.stop();
     maps.close();
   }

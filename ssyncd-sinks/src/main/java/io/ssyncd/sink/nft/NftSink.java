@@ -202,6 +202,7 @@ public final class NftSink implements SessionSink {
     ScopeReport report = tally.unchanged(changed.same()).report();
     if (!order.dryRun()) {
       written.add(map, report.complete() ? held : Map.of());
+      write.update(written.sample(map));
     }
     warn(map, Math.max(elements, records.size()), report);
     return Optional.of(order.routine() ? report : logged(report));
@@ -311,7 +312,11 @@ public final class NftSink implements SessionSink {
 
   private <T> T erase(Erasing<T> what) throws IOException, InterruptedException {
     try {
-      return maps.use(in -> what.by(in, new MapErasure(in)));
+      return maps.use(
+          in -> {
+            written.forgetSamples();
+            return what.by(in, new MapErasure(in));
+          });
     } catch (FencedException e) {
       throw new IllegalStateException("a fence fell that always holds", e);
     }

@@ -21,6 +21,7 @@ final class SharedMaps implements AutoCloseable {
   private final MapsOpener opener;
   private final ReentrantLock lock = new ReentrantLock();
   private @Nullable NftMaps open;
+  private boolean closed;
 
   /** Something that may take long. */
   @FunctionalInterface
@@ -60,7 +61,7 @@ final class SharedMaps implements AutoCloseable {
       return otherwise;
     }
     try {
-      return question.to(maps());
+      return closed ? otherwise : question.to(maps());
     } catch (IOException e) {
       failed(e);
       log.debug("the kernel's maps cannot be asked: {}", e.toString());
@@ -99,6 +100,7 @@ final class SharedMaps implements AutoCloseable {
   public void close() {
     lock.lock();
     try {
+      closed = true;
       letGo();
     } finally {
       lock.unlock();

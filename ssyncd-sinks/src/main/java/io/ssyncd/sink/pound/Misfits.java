@@ -1,60 +1,190 @@
 package io.ssyncd.sink.pound;
 
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the cluster holds and this host's Pound would refuse though the backend is there: its
- * service has another name here, for instance. Whoever has fewer of them is the better one to lead.
+ * Finds replicated sessions that this host's Pound would refuse because of its configuration.
+ *
+ * <p>A session whose backend exists here is always a problem. A session whose backend or service is
+ * absent is a problem only if the leader still has that backend. This is assumed if the leader's
+ * configuration differs, or if the leader has just replicated such a session.
+ *
+ * <p>New sessions are checked as they are applied. All sessions are scanned only after a relevant
+ * change and while there is a problem, so that a healthy farm costs almost nothing.
  */
 final class Misfits {
+  /** For this long, a replicated session proves that the leader has its backend. */
+  private static final Duration IN_USE = Duration.ofMinutes(1);
+
+  /** Bounds both sets of backends. Beyond it, only the configurations' digests decide. */
+  private static final int MAX_BACKENDS = 4096;
+
+  private record Backend(long listener, long service, long backend) {
+    Backend(HttpSession session) {
+      this(session.key().listener(), session.key().service(), session.backend());
+    }
+  }
+
+  /** What a scan depends on, apart from the sessions. */
+  private record Inputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
+
   private final PoundLink link;
+  private final Scope scope;
+  private final AtomicBoolean scanDue = new AtomicBoolean();
+
+  /** When the current leader last replicated a session of a backend that is absent here. */
+  private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
+
+  private volatile Optional<String> leadersDigest = Optional.empty();
   private volatile @Nullable Warning warning;
-  private @Nullable PoundFarm judged;
-  private String digest = "";
+
+  // Owned by the thread that calls check.
+  private @Nullable Inputs scanned;
+  private Set<Backend> removedEverywhere = Set.of();
+  private Readiness result = Readiness.READY;
 
   Misfits(PoundLink link) {
     this.link = link;
+    this.scope = Scope.farm(link.config().farm());
   }
 
+  /** Returns the warning about sessions whose backends exist here. From any thread. */
   Optional<Warning> warning() {
     return Optional.ofNullable(warning);
   }
 
-  /** Looks at all sessions of the farm, unless nothing has changed; on one thread. */
-  void look(TableView table) {
-    Scope scope = Scope.farm(link.config().farm());
-    PoundFarm read = link.farm().running();
-    String now = table.digest(scope);
-    if (warning == null && read == judged && now.equals(digest)) {
-      return; // they only get older
+  /** Records the digest of the leader's configuration; empty on the leader. From any thread. */
+  void learnLeadersDigest(Optional<String> digest) {
+    leadersDigest = digest;
+  }
+
+  /** Checks applied mutations; an empty list means that any session may have changed. */
+  void changed(List<Mutation> mutations) {
+    PoundFarm farm = link.farm().running();
+    if (mutations.isEmpty() || farm == null) {
+      scanDue.set(true);
+      return;
     }
-    judged = read;
-    digest = now;
     long nowMs = link.config().clock().millis();
-    long count =
-        read == null
-            ? 0
-            : table.records(scope).stream()
-                .map(record -> read.refusal((HttpSession) record, nowMs))
-                .filter(reason -> reason != null && reason.isFaultOfHost())
-                .count();
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put
+          && put.session() instanceof HttpSession session
+          && session.key().scopeName().equals(scope.name())) {
+        Reason reason = farm.refusal(session, nowMs);
+        if (reason != null && (reason.isFaultOfHost() || isAbsent(reason))) {
+          if (isAbsent(reason) && usedNanos.size() < MAX_BACKENDS) {
+            usedNanos.put(new Backend(session), System.nanoTime());
+          }
+          scanDue.set(true);
+        }
+      }
+    }
+  }
+
+  private static boolean isAbsent(Reason reason) {
+    return reason == Reason.UNKNOWN_LISTENER
+        || reason == Reason.UNKNOWN_SERVICE
+        || reason == Reason.UNKNOWN_BACKEND;
+  }
+
+  /** Returns whether the running Pound would accept the sessions. For one thread. */
+  Readiness check(TableView table) {
+    PoundFarm farm = link.farm().running();
+    Optional<String> leaders = leadersDigest;
+    Inputs inputs = new Inputs(farm, leaders, table.epoch());
+    long now = System.nanoTime();
+    boolean newLeader = scanned != null && scanned.epoch() != inputs.epoch();
+    usedNanos
+        .values()
+        .removeIf(used -> newLeader || leaders.isEmpty() || now - used > IN_USE.toNanos());
+    if (scanDue.getAndSet(false) || !inputs.equals(scanned) || result.isProblem()) {
+      scanned = inputs;
+      report(farm == null ? Map.of() : scan(table, farm, leaders));
+    }
+    return result;
+  }
+
+  private Map<Reason, Long> scan(TableView table, PoundFarm farm, Optional<String> leaders) {
+    boolean differs = leaders.isPresent() && !leaders.get().equals(farm.config().digest());
+    long nowMs = link.config().clock().millis();
+    Map<Reason, Long> refused = new EnumMap<>(Reason.class);
+    Set<Backend> removed = new HashSet<>();
+    for (SessionRecord record : table.records(scope)) {
+      HttpSession session = (HttpSession) record;
+      Reason reason = farm.refusal(session, nowMs);
+      if (reason == null) {
+        continue;
+      }
+      boolean counts = reason.isFaultOfHost();
+      if (isAbsent(reason) || reason == Reason.DISABLED_BACKEND) {
+        Backend backend = new Backend(session);
+        counts =
+            usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
+        if (!counts && removed.size() < MAX_BACKENDS) {
+          removed.add(backend);
+        }
+      }
+      if (counts) {
+        refused.merge(reason, 1L, Long::sum);
+      }
+    }
+    // Only a comparison with another member's configuration proves that it lacks them too.
+    removedEverywhere = leaders.isPresent() ? removed : Set.of();
+    return refused;
+  }
+
+  private void report(Map<Reason, Long> refused) {
+    result =
+        refused.keySet().stream()
+            .findFirst()
+            .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))
+            .orElse(Readiness.READY);
     warning =
-        count == 0
-            ? null
-            : new Warning(
-                Reason.RENAMED_SERVICE.word(),
-                scope
-                    + ": this host's Pound would refuse "
-                    + count
-                    + " sessions whose backends it has: their services have other names in its"
-                    + " pound.cfg");
+        refused.entrySet().stream()
+            .filter(each -> each.getKey().isFaultOfHost())
+            .max(Map.Entry.comparingByValue())
+            .map(each -> warning(each.getKey(), each.getValue()))
+            .orElse(null);
+  }
+
+  private Warning warning(Reason reason, long count) {
+    return new Warning(
+        reason == Reason.RENAMED_SERVICE ? "renamed-service" : "sessions-refused",
+        "%s: this host's Pound would refuse %d sessions: %s"
+            .formatted(scope, count, explain(reason)));
+  }
+
+  private static String explain(Reason reason) {
+    String text =
+        switch (reason) {
+          case RENAMED_SERVICE -> "their service has another name in its pound.cfg";
+          case AMBIGUOUS_SERVICE -> "its pound.cfg has several services of their name on one port";
+          case ADDRESS_CHANGED -> "their backend has another address in its pound.cfg";
+          case UNKNOWN_LISTENER -> "its pound.cfg lacks a listener that the leader has";
+          case UNKNOWN_SERVICE -> "its pound.cfg lacks a service that the leader has";
+          case UNKNOWN_BACKEND -> "its pound.cfg lacks a backend that the leader has";
+          case DISABLED_BACKEND -> "its pound.cfg disables their backend";
+          default -> "they do not fit its pound.cfg";
+        };
+    return text + " (" + reason.word() + ")";
   }
 }

@@ -3,20 +3,24 @@ package io.ssyncd.sink.pound;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmFile;
 import io.ssyncd.source.pound.MaintenanceLink;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundLinkConfig;
+import io.ssyncd.source.pound.PoundMonitor;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.pound.SessionType;
@@ -54,6 +58,8 @@ public final class PoundEndpoint implements Endpoint {
   private final PoundSink sink;
   private final Optional<MaintenanceLink> maintenance;
   private final Misfits misfits;
+  private final PoundMonitor monitor;
+  private final ReadinessPoller readiness;
 
   /**
    * Opens the link; does not wait for Pound.
@@ -102,6 +108,10 @@ public final class PoundEndpoint implements Endpoint {
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
     this.sink = new PoundSink(link, tool, maintenance);
     this.misfits = new Misfits(link);
+    sink.whenChanged(misfits::changed);
+    this.monitor = new PoundMonitor(link);
+    this.readiness =
+        new ReadinessPoller("the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::check);
     repeat(farm::refresh, REFRESH_MS);
     repeat(sink::lookAtTool, REFRESH_MS);
     repeat(() -> config.clock().millis(), CLOCK_MS);
@@ -243,12 +253,34 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   @Override
-  public void compare(TableView table) {
-    worker.execute(() -> guarded(() -> misfits.look(table)));
+  public Optional<Readiness> readiness(TableView table) {
+    return Optional.of(readiness.get(table));
+  }
+
+  private Readiness check(TableView table) {
+    return monitor.check().worse(checkConfigurationIsKnown(table)).worse(misfits.check(table));
+  }
+
+  /** No session can be written to a Pound whose configuration is unknown. */
+  private Readiness checkConfigurationIsKnown(TableView table) {
+    Optional<Warning> unknown = link.farm().unprepared();
+    if (unknown.isPresent()) {
+      return Readiness.notReady(
+          "the configuration that Pound runs with is unknown (" + unknown.get().code() + ")");
+    }
+    return link.farm().farm() == null && table.counts().containsKey(Scope.farm(config.farm()))
+        ? Readiness.notReady("no pound.cfg is known for this farm (no-configuration)")
+        : Readiness.READY;
+  }
+
+  @Override
+  public void learnLeadersConfiguration(Optional<String> digest) {
+    misfits.learnLeadersDigest(digest);
   }
 
   @Override
   public void close() {
+    readiness.close();
     source.stop();
     link.close();
     worker.shutdownNow();

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +68,7 @@ public final class PoundSink implements SessionSink {
   private final HeldSessions held;
   private final SessionWriter writer;
   private final PromotionReadBack afterwards;
+  private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
 
   /** What Pound had that the cluster did not know, when all was looked at last. */
   private long extra;
@@ -112,6 +114,12 @@ public final class PoundSink implements SessionSink {
   @Override
   public void changed(List<Mutation> mutations) {
     changed.changed(mutations);
+    changeListener.accept(mutations);
+  }
+
+  /** Sets the one listener that also receives each call of {@link #changed}. */
+  void whenChanged(Consumer<List<Mutation>> listener) {
+    changeListener = listener;
   }
 
   @Override

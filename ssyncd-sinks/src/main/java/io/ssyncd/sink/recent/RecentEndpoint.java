@@ -3,15 +3,19 @@ package io.ssyncd.sink.recent;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.JiffiesWatch;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.RecentSource;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.function.Predicate;
@@ -22,6 +26,7 @@ public final class RecentEndpoint implements Endpoint {
   private final RecentSink sink;
   private final JiffiesWatch watch;
   private final KernelTables tables;
+  private final ReadinessPoller readiness;
 
   /** The tables of the running kernel. */
   public RecentEndpoint(RecentConfig config) {
@@ -32,7 +37,9 @@ public final class RecentEndpoint implements Endpoint {
   public RecentEndpoint(KernelTables tables) {
     this.tables = tables;
     this.source = new RecentSource(tables);
-    this.sink = new RecentSink(tables);
+    RecentReadiness check = new RecentReadiness(tables, System::nanoTime);
+    this.sink = new RecentSink(tables, check::forgetRemovedTables);
+    this.readiness = new ReadinessPoller("the xt_recent tables", ReadinessPoller.INTERVAL, check);
     this.watch = new JiffiesWatch(tables.clock());
   }
 
@@ -58,6 +65,11 @@ public final class RecentEndpoint implements Endpoint {
   }
 
   @Override
+  public Optional<Readiness> readiness(TableView table) {
+    return Optional.of(readiness.get(table));
+  }
+
+  @Override
   public void takenInElsewhere(Predicate<Scope> elsewhere) {
     tables.takenInElsewhere(elsewhere);
   }
@@ -75,6 +87,7 @@ public final class RecentEndpoint implements Endpoint {
   /** Stops the source, and takes out no more entries; the kernel notices nothing. */
   @Override
   public void close() {
+    readiness.close();
     source.stop();
     sink.close();
     watch.close();

@@ -9,6 +9,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.sink.ScopeFailures;
@@ -46,9 +47,16 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final Removals removals;
   private final EmptiedTables emptied;
   private final Erasure erasure;
+  private final Runnable onClear;
 
   /** A sink into these tables. */
   public RecentSink(KernelTables tables) {
+    this(tables, () -> {});
+  }
+
+  /** Creates a sink that runs {@code onClear} after each clear or restore of the cluster. */
+  RecentSink(KernelTables tables, Runnable onClear) {
+    this.onClear = onClear;
     this.tables = tables;
     this.probe = new CommandProbe(tables);
     this.causes = new Causes(tables);
@@ -75,6 +83,13 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   @Override
   public boolean isOver(ScopeReport report) {
     return causes.isOver(report);
+  }
+
+  @Override
+  public void changed(List<Mutation> mutations) {
+    if (mutations.isEmpty()) {
+      onClear.run();
+    }
   }
 
   @Override

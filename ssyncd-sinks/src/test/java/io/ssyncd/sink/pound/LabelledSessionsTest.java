@@ -3,6 +3,7 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Intake;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundStandIn;
@@ -113,14 +114,13 @@ class LabelledSessionsTest extends PoundFixture {
     PoundEndpoint standby = endpoint();
     live(standby);
     assertThat(standby.unprepared()).isEmpty();
-    standby.compare(table);
-    within().until(() -> standby.unprepared().isPresent());
+    within().until(() -> standby.readiness(table).orElseThrow().reason().contains("renamed"));
     assertThat(standby.unprepared().orElseThrow().code()).isEqualTo("renamed-service");
     assertThat(write(standby).missing()).containsOnlyKeys("renamed-service");
 
     nowS.addAndGet(400); // more than any TTL of the farm
-    standby.compare(table);
-    within().until(() -> standby.unprepared().isEmpty());
+    within().until(() -> standby.readiness(table).orElseThrow().equals(Readiness.READY));
+    assertThat(standby.unprepared()).isEmpty();
     assertThat(write(standby).missing()).isEmpty();
   }
 

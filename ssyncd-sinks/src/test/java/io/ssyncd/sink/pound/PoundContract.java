@@ -5,7 +5,9 @@ import static java.nio.file.attribute.PosixFilePermission.OWNER_WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
@@ -29,7 +31,9 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -326,10 +330,63 @@ abstract class PoundContract {
                 assertThat(next.source().status().warnings())
                     .extracting(Warning::code)
                     .contains("pound-deaf"));
+    awaitImpact(next, Readiness.Impact.NOT_REPLICATED);
     pound.restart();
+    awaitImpact(next, Readiness.Impact.NONE);
     within().until(() -> next.link().status().live());
     assertThat(next.source().status().warnings()).isEmpty();
     assertThat(write(next).applied()).isEqualTo(10_000);
+  }
+
+  private Readiness awaitImpact(PoundEndpoint endpoint, Readiness.Impact impact) {
+    return within().until(() -> endpoint.readiness(table).orElseThrow(), r -> r.impact() == impact);
+  }
+
+  private void signal(String name) throws Exception {
+    assertThat(new ProcessBuilder("kill", name, Long.toString(pound.pid())).start().waitFor())
+        .isZero();
+  }
+
+  @Test
+  void anIdlePoundIsUnavailableWhileItIsStoppedOrDead() throws Exception {
+    PoundEndpoint endpoint = endpoint();
+    awaitImpact(endpoint, Readiness.Impact.NONE);
+    signal("-STOP");
+    try {
+      assertThat(awaitImpact(endpoint, Readiness.Impact.OUTAGE).reason()).contains("stopped");
+    } finally {
+      signal("-CONT");
+    }
+    awaitImpact(endpoint, Readiness.Impact.NONE);
+    pound.close();
+    assertThat(awaitImpact(endpoint, Readiness.Impact.OUTAGE).reason()).contains("not reachable");
+  }
+
+  /** Pound sends events only to its newest connection, and to none once that one is closed. */
+  @Test
+  void eventsResumeAfterAnotherProgramConnectedToTheSocket() throws Exception {
+    assumeFalse(mountOptions().contains("noatime"), "needs access times");
+    PoundEndpoint endpoint = started();
+    awaitImpact(endpoint, Readiness.Impact.NONE);
+    within().until(() -> isOlderThanATick(Files.getLastModifiedTime(pound.socket())));
+    SocketChannel.open(UnixDomainSocketAddress.of(pound.socket())).close();
+    within().until(() -> endpoint.link().status().connections() == 2);
+    within().until(() -> endpoint.link().status().live());
+    pound.request(0, 0, key("heard"));
+    within().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitImpact(endpoint, Readiness.Impact.NONE);
+    assertThat(endpoint.link().status().connections()).isEqualTo(2);
+  }
+
+  /** File times advance once per kernel tick, so an earlier connection would leave no trace. */
+  private static boolean isOlderThanATick(FileTime time) {
+    return time.toInstant().plusMillis(50).isBefore(Instant.now());
+  }
+
+  private String mountOptions() throws IOException {
+    Process findmnt =
+        new ProcessBuilder("findmnt", "-no", "OPTIONS", "-T", directory.toString()).start();
+    return new String(findmnt.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
   }
 
   @Test

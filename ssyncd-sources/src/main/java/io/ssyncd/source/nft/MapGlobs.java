@@ -36,7 +36,7 @@ public final class MapGlobs {
    * What was meant to be there and is not: names in full, and all globs if none fits anything. A
    * glob of its own may wait for a farm that comes later.
    */
-  List<String> unfit(Set<String> names) {
+  public List<String> unfit(Set<String> names) {
     boolean none = names.stream().noneMatch(this::match);
     return globs.stream()
         .filter(glob -> none || !glob.contains("*") && !glob.contains("?"))

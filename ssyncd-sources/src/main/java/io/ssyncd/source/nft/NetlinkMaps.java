@@ -10,6 +10,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import jnr.constants.platform.Errno;
 
@@ -17,15 +18,19 @@ import jnr.constants.platform.Errno;
 final class NetlinkMaps implements NftMaps {
   private static final int SUBSYSTEM = 10;
   private static final int GET_TABLE = SUBSYSTEM << 8 | 1;
+  private static final int GET_CHAIN = SUBSYSTEM << 8 | 4;
+  private static final int GET_RULE = SUBSYSTEM << 8 | 7;
   private static final int GET_SET = SUBSYSTEM << 8 | 10;
   private static final int NEW_ELEMENTS = SUBSYSTEM << 8 | 12;
   private static final int GET_ELEMENTS = SUBSYSTEM << 8 | 13;
   private static final int DELETE_ELEMENTS = SUBSYSTEM << 8 | 14;
+  private static final int GET_GENERATION = SUBSYSTEM << 8 | 16;
   private static final int BATCH_BEGIN = 0x10;
   private static final int BATCH_END = 0x11;
 
   private static final int TABLE_NAME = 1;
   private static final int TABLE_HANDLE = 4;
+  private static final int GENERATION_ID = 1;
 
   /**
    * The attribute with elements has a length of 16 bits; one element is far shorter than the rest.
@@ -79,6 +84,33 @@ final class NetlinkMaps implements NftMaps {
             })
         .stream()
         .findFirst();
+  }
+
+  @Override
+  public OptionalLong generation() throws IOException {
+    long[] id = {0};
+    out.clear().begin(GET_GENERATION, 0, 0, 0).end();
+    boolean found = ask("nftables", message -> id[0] = message.attributes().number(GENERATION_ID));
+    return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
+  }
+
+  @Override
+  public Optional<TableRules> rules(String table) throws IOException {
+    MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
+    RuleMessages messages = new RuleMessages(name.table());
+    out.clear().begin(GET_TABLE, Requests.DUMP, name.family(), 0).end();
+    dump(table, messages::table);
+    out.clear().begin(GET_CHAIN, Requests.DUMP, name.family(), 0).end();
+    dump(table, messages::chain);
+    out.clear().begin(GET_RULE, Requests.DUMP, name.family(), 0);
+    out.text(RuleMessages.TABLE, name.table()).end();
+    dump(table, messages::rule);
+    for (String map : messages.verdictMaps()) {
+      out.clear();
+      begin(GET_ELEMENTS, Requests.DUMP, new MapName(name.family(), name.table(), map)).end();
+      dump(table + " " + map, message -> messages.verdicts(map, message));
+    }
+    return Optional.of(messages.rules());
   }
 
   /** Asks for declarations; says whether the rules did not change meanwhile. */

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
@@ -38,6 +39,25 @@ public interface NftMaps extends Closeable {
    */
   List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException;
+
+  /**
+   * Returns a number that changes with every transaction in this network namespace, but not when
+   * packets change elements; empty if it is not available.
+   */
+  default OptionalLong generation() throws IOException {
+    return OptionalLong.empty();
+  }
+
+  /**
+   * Reads what the active rules of a table do. The result may be inconsistent if the rules change
+   * meanwhile.
+   *
+   * @param table {@code FAMILY TABLE}
+   * @return empty if this implementation cannot read rules
+   */
+  default Optional<TableRules> rules(String table) throws IOException {
+    return Optional.empty();
+  }
 
   /** Lets go of the kernel; nothing there changes. */
   @Override

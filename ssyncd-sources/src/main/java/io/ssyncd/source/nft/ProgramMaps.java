@@ -59,6 +59,13 @@ final class ProgramMaps implements NftMaps {
     }
   }
 
+  @Override
+  public Optional<TableRules> rules(String table) throws IOException {
+    RuleText text = new RuleText(table.split(" ", 2)[0]);
+    check(table, nft.print(List.of("-t", "list table " + table), text::take));
+    return Optional.of(text.rules());
+  }
+
   private List<MapShape> shapes(String what, String name) throws IOException {
     DeclarationText text = new DeclarationText();
     check(name, nft.print(List.of("-a", "-t", NUMBERS, "list " + what), text::take));

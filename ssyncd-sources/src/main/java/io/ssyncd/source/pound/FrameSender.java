@@ -24,6 +24,9 @@ final class FrameSender {
   private volatile boolean cut;
   private volatile long progressNanos = System.nanoTime();
 
+  /** Equals {@link #progressNanos} while the last frame sent is a ping. Guarded by the lock. */
+  private long pingNanos = progressNanos - 1;
+
   FrameSender(PoundLinkConfig config, PoundSocket socket) throws IOException {
     this.config = config;
     this.socket = socket;
@@ -188,6 +191,35 @@ final class FrameSender {
     try {
       sendSmall(encoding);
       return true;
+    } finally {
+      sending.unlock();
+    }
+  }
+
+  /** Sends a ping if nothing was sent within {@code idle}, and returns whether it did. */
+  boolean tryPing(Duration idle) throws IOException {
+    if (!sending.tryLock()) {
+      return false;
+    }
+    try {
+      if (System.nanoTime() - progressNanos < idle.toNanos()) {
+        return false;
+      }
+      sendSmall(to -> FrameEncoder.marker(config.farm(), to));
+      pingNanos = progressNanos;
+      return true;
+    } finally {
+      sending.unlock();
+    }
+  }
+
+  /** Returns whether the last frame sent is a ping that the other side has not read. */
+  boolean isPingUnread() {
+    if (!sending.tryLock()) {
+      return false;
+    }
+    try {
+      return open && pingNanos == progressNanos && queue.unsent().orElse(0) > 0;
     } finally {
       sending.unlock();
     }

@@ -37,6 +37,19 @@ public record PeerProcess(long pid, long startTicks) {
     return Stat.of(pid).filter(Stat::runs).map(stat -> new PeerProcess(pid, stat.startTicks()));
   }
 
+  /** Returns whether this process still exists and is visible in {@code /proc}. */
+  boolean isRunning() {
+    return running(pid).equals(Optional.of(this));
+  }
+
+  /** Returns whether a signal or a debugger has stopped this process. */
+  boolean isStopped() {
+    return Stat.of(pid)
+        .filter(stat -> stat.startTicks() == startTicks)
+        .filter(stat -> stat.state() == 'T' || stat.state() == 't')
+        .isPresent();
+  }
+
   /**
    * When this process read its configuration, see {@link #monitor}.
    *

@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.session.HttpSession;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -185,6 +186,21 @@ public final class PoundConnection {
     public boolean mark() throws IOException {
       return sender.trySendSmall(to -> FrameEncoder.marker(config.farm(), to));
     }
+  }
+
+  /**
+   * Sends a frame that Pound ignores, unless a dump is running or anything was sent within {@code
+   * idle}. From any thread.
+   *
+   * @return whether it was sent
+   */
+  boolean pingIfIdle(Duration idle) throws IOException {
+    return dump == null && sender.tryPing(idle);
+  }
+
+  /** Returns whether the last frame sent is a ping that Pound has not read. From any thread. */
+  boolean isPingUnread() {
+    return sender.isPingUnread();
   }
 
   /** Ends the reading loop within some 100 ms. */

@@ -107,6 +107,16 @@ public final class PoundLink implements AutoCloseable {
     return connection;
   }
 
+  /** Returns why there is no connection; null if there is one, or no attempt has failed yet. */
+  @Nullable Warning problem() {
+    return health.problem();
+  }
+
+  /** Returns the path of Pound's session socket. */
+  Path socket() {
+    return path;
+  }
+
   /** How many sessions clients made or used in its Pound, as far as it was heard. */
   long traffic() {
     return frames.traffic();

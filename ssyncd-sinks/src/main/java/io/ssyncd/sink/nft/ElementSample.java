@@ -1,0 +1,74 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftMaps;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
+
+/**
+ * Some of the elements that writes left in one map. Looking them up reveals that the map was
+ * flushed or lost elements, at a fraction of the cost of a listing. Guarded by the lock of {@link
+ * SharedMaps}.
+ */
+final class ElementSample {
+  /** A larger map is sampled. The complete write of each minute repairs what the sample misses. */
+  static final int MAX_SIZE = 4096;
+
+  /** An element that expires this soon is not looked up, because it may be gone for that reason. */
+  private static final long EXPIRY_MARGIN_MS = 2_000;
+
+  /** The expiry time of each key. The key that was verified longest ago comes first. */
+  private final Map<Bytes, Long> ends = new LinkedHashMap<>();
+
+  private OptionalLong generation = OptionalLong.empty();
+  private int unverified;
+
+  /** Records the result of a write. */
+  void update(Stream<Element> inPlace, Collection<Bytes> removed) {
+    removed.forEach(ends::remove);
+    inPlace.limit(MAX_SIZE).forEach(each -> ends.put(each.key(), each.endMs()));
+    for (Iterator<Bytes> oldest = ends.keySet().iterator(); ends.size() > MAX_SIZE; ) {
+      oldest.next();
+      oldest.remove();
+    }
+  }
+
+  /**
+   * Returns whether some elements have not been looked up since the ruleset last changed.
+   *
+   * @param current see {@link NftMaps#generation}
+   */
+  boolean isDue(OptionalLong current) {
+    if (current.isEmpty() || !current.equals(generation)) {
+      generation = current;
+      unverified = ends.size();
+    }
+    return unverified > 0 && !ends.isEmpty();
+  }
+
+  /** Looks up the next {@code limit} elements, and returns whether one is missing. */
+  boolean findsLoss(NftMaps maps, MapShape map, int limit) throws IOException {
+    long soonMs = System.currentTimeMillis() + EXPIRY_MARGIN_MS;
+    Map<Bytes, Long> next = new LinkedHashMap<>();
+    Iterator<Map.Entry<Bytes, Long>> each = ends.entrySet().iterator();
+    for (; unverified > 0 && next.size() < limit && each.hasNext(); unverified--) {
+      Map.Entry<Bytes, Long> entry = each.next();
+      if (entry.getValue() > soonMs) {
+        next.put(entry.getKey(), entry.getValue());
+      }
+      each.remove();
+    }
+    ends.putAll(next);
+    List<Bytes> keys = new ArrayList<>(next.keySet());
+    return !keys.isEmpty() && maps.get(map, keys).size() < keys.size();
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.sink.nft;
+
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Reads the kernel's settings for IP forwarding. */
+final class Forwarding {
+  private static final Set<String> NO_INTERFACES = Set.of("all", "default", "lo");
+
+  private final Path net;
+
+  /** Creates a reader of the settings in {@code net}, which is normally {@code /proc/sys/net}. */
+  Forwarding(Path net) {
+    this.net = net;
+  }
+
+  /** Returns whether packets of that family are forwarded from at least one interface. */
+  boolean isOn(boolean ipv6) throws IOException {
+    Path conf = net.resolve(ipv6 ? "ipv6/conf" : "ipv4/conf");
+    if (isSet(conf.resolve("all/forwarding"))) {
+      return true;
+    }
+    // For IPv6, an interface's "forwarding" only selects router behaviour.
+    String setting = ipv6 ? "force_forwarding" : "forwarding";
+    try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
+      for (Path each : interfaces) {
+        if (!NO_INTERFACES.contains(String.valueOf(each.getFileName()))
+            && isSet(each.resolve(setting))) {
+          return true;
+        }
+      }
+      return false;
+    } catch (NoSuchFileException e) {
+      return !Files.isDirectory(
+          net); // A sandbox may hide all settings; otherwise the family is off.
+    }
+  }
+
+  private static boolean isSet(Path file) throws IOException {
+    // The kernel returns a number only to a read at offset 0, so one read must fetch it.
+    try (var in = Files.newInputStream(file)) {
+      return in.read() != '0';
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+}

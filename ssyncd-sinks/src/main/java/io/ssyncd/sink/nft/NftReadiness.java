@@ -1,0 +1,219 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.ReadinessPoller;
+import io.ssyncd.source.nft.FieldType;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.MapsOpener;
+import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.TableRules;
+import io.ssyncd.source.recent.TableFiles;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks that this host's nftables could serve the replicated farms. It has its own netlink socket,
+ * so that a long write does not delay it, and it reads the ruleset again only after a change.
+ *
+ * <p>A map is expected if {@code nft.maps} names it in full, or selects it while the cluster has
+ * records for it. At least one selected map must exist.
+ */
+final class NftReadiness implements ReadinessPoller.Check {
+  private final NftConfig config;
+  private final MapsOpener opener;
+  private final ClusterMaps scopes;
+  private final Backends backends;
+  private final Forwarding forwarding;
+  private final TableFiles recentTables;
+  private final MapFit fit;
+
+  private @Nullable NftMaps kernel;
+
+  // The ruleset as of this generation.
+  private OptionalLong generation = OptionalLong.empty();
+  private final SortedMap<String, MapShape> selected = new TreeMap<>();
+  private final Map<String, Optional<TableRules>> rules = new HashMap<>();
+  private final Map<String, String> emptyBackendSets = new HashMap<>();
+
+  /**
+   * Creates the check.
+   *
+   * @param recentTables this host's xt_recent tables, which show that it has not been migrated yet
+   */
+  NftReadiness(
+      NftConfig config, MapsOpener opener, Forwarding forwarding, TableFiles recentTables) {
+    this.config = config;
+    this.opener = opener;
+    this.scopes = new ClusterMaps(config);
+    this.backends = new Backends(config.backends());
+    this.forwarding = forwarding;
+    this.recentTables = recentTables;
+    this.fit = new MapFit(scopes);
+  }
+
+  @Override
+  public Readiness run(TableView table) throws IOException {
+    try {
+      readRuleset();
+    } catch (IOException e) {
+      close();
+      return Readiness.unavailable("nftables cannot be read: " + e.getMessage());
+    }
+    Set<String> held = scopes.held(table);
+    Set<String> unmigrated = unmigratedTables();
+    Readiness result = Readiness.READY;
+    Set<String> expected = new TreeSet<>(held);
+    expected.addAll(config.maps().unfit(selected.keySet()));
+    expected.addAll(selected.keySet());
+    for (String name : expected) {
+      MapShape map = selected.get(name);
+      Readiness found = map == null ? missing(name) : check(map, held, table);
+      boolean isGlob = name.contains("*") || name.contains("?");
+      if (found.isProblem()
+          && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(table(name)))) {
+        found =
+            Readiness.notReady("this host still uses iptables; " + found.reason()).asDeliberate();
+      }
+      result = result.worse(found);
+    }
+    for (Scope scope : table.counts().keySet()) {
+      if (scope.kind() == Kind.NFT && !scopes.selects(scope.name())) {
+        result =
+            result.worse(
+                Readiness.notReady("nft.maps leaves out the map " + scope.name()).asDeliberate());
+      }
+    }
+    fit.retain(selected.keySet());
+    return result;
+  }
+
+  private static Readiness missing(String name) {
+    return Readiness.unavailable("the map " + name + " is missing");
+  }
+
+  private Readiness check(MapShape map, Set<String> held, TableView table) throws IOException {
+    boolean hasRecords = held.contains(map.name());
+    if (map.objection().isPresent()) {
+      // A glob may also match sets that are configuration.
+      return hasRecords || config.maps().unfit(others(map)).contains(map.name())
+          ? Readiness.notReady(
+              "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
+          : Readiness.READY;
+    }
+    Optional<TableRules> active = rules.getOrDefault(table(map.name()), Optional.empty());
+    Readiness result = active.isEmpty() ? Readiness.READY : checkRules(map, active.get(), held);
+    String emptySet = emptyBackendSets.get(map.name());
+    if (hasRecords && emptySet != null) {
+      result = result.worse(Readiness.notReady("the set of backends " + emptySet + " is empty"));
+    }
+    return hasRecords ? result.worse(fit.check(map, table)) : result;
+  }
+
+  private Set<String> others(MapShape map) {
+    Set<String> names = new HashSet<>(selected.keySet());
+    names.remove(map.name());
+    return names;
+  }
+
+  private Readiness checkRules(MapShape map, TableRules active, Set<String> held)
+      throws IOException {
+    String table = table(map.name());
+    if (!active.usedMaps().contains(map.name().substring(table.length() + 1))) {
+      return Readiness.unavailable("no active rule uses the map " + map.name());
+    }
+    if (!active.dnat4() && !active.dnat6()) {
+      // Without a nat chain, the farm uses direct server return or routes by mark.
+      return active.emptyDnatChains().isEmpty()
+          ? Readiness.READY
+          : Readiness.unavailable(
+              "the nat chain %s %s is empty, so no rule sends clients to a backend"
+                  .formatted(table, Collections.min(active.emptyDnatChains())));
+    }
+    List<FieldType> key = map.key().fields();
+    boolean ipv6 =
+        key.contains(FieldType.IPV6_ADDR)
+            || (!key.contains(FieldType.IPV4_ADDR) && !active.dnat4());
+    // Dual-stack rules are often loaded on hosts that serve one family. So a family counts only if
+    // it has clients; while the table has none at all, IPv4 is assumed.
+    boolean inUse =
+        held.contains(map.name())
+            || (held.stream().noneMatch(other -> table(other).equals(table))
+                && !(ipv6 && active.dnat4()));
+    if (inUse && (ipv6 ? active.dnat6() : active.dnat4()) && !forwarding.isOn(ipv6)) {
+      return Readiness.unavailable(
+          "forwarding is off (%s = 0), but the farm in the table %s needs it"
+              .formatted(ipv6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward", table));
+    }
+    return Readiness.READY;
+  }
+
+  /** Returns the tables of {@code nft.from-recent} whose farm still has its iptables rules here. */
+  private Set<String> unmigratedTables() throws IOException {
+    if (config.fromRecent().isEmpty()) {
+      return Set.of();
+    }
+    try {
+      return recentTables.names().stream()
+          .flatMap(name -> scopes.of(Scope.table(name)).stream())
+          .map(map -> table(map.name()))
+          .collect(Collectors.toSet());
+    } catch (NoSuchFileException e) {
+      return Set.of(); // xt_recent is not loaded.
+    }
+  }
+
+  private void readRuleset() throws IOException {
+    NftMaps maps = kernel == null ? opener.open() : kernel;
+    kernel = maps;
+    OptionalLong current = maps.generation();
+    if (current.isPresent() && current.equals(generation)) {
+      return;
+    }
+    selected.clear();
+    rules.clear();
+    emptyBackendSets.clear();
+    for (MapShape map : maps.all()) {
+      if (scopes.selects(map.name())) {
+        selected.put(map.name(), map);
+        String table = table(map.name());
+        if (!rules.containsKey(table)) {
+          rules.put(table, maps.rules(table));
+        }
+        backends.emptySet(map, maps).ifPresent(set -> emptyBackendSets.put(map.name(), set));
+      }
+    }
+    generation = current;
+  }
+
+  /** Returns {@code FAMILY TABLE} of a map's name. */
+  private static String table(String map) {
+    int end = map.indexOf(' ', map.indexOf(' ') + 1);
+    return end < 0 ? map : map.substring(0, end);
+  }
+
+  @Override
+  public void close() {
+    generation = OptionalLong.empty();
+    if (kernel != null) {
+      kernel.close();
+      kernel = null;
+    }
+  }
+}

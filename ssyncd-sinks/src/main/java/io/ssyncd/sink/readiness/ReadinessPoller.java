@@ -1,0 +1,158 @@
+package io.ssyncd.sink.readiness;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.table.TableView;
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs a readiness check periodically on its own thread, so that the node's thread only reads the
+ * latest result. The thread starts with the first call of {@link #get}. Thread-safe.
+ *
+ * <p>A new problem is reported once two consecutive checks have found one, because a firewall
+ * reload is often not atomic. A recovery is reported at once.
+ */
+public final class ReadinessPoller implements AutoCloseable {
+  /** The usual pause between two checks. */
+  public static final Duration INTERVAL = Duration.ofMillis(400);
+
+  /** After a check has run for this long, the member can no longer tell whether it is ready. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  /** A longer gap between two calls of {@link #get} means that the whole process was paused. */
+  private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+  /** Expensive checks run less often, so that they use at most a twentieth of one core. */
+  private static final int CPU_SHARE = 20;
+
+  private static final Logger log = LoggerFactory.getLogger(ReadinessPoller.class);
+
+  /** Examines the host. Both methods are called only on the poller's thread, and may block. */
+  @FunctionalInterface
+  public interface Check extends Closeable {
+    /** Returns the current readiness. An exception makes the member not ready. */
+    Readiness run(TableView table) throws IOException, InterruptedException;
+
+    @Override
+    default void close() throws IOException {}
+  }
+
+  private final String subject;
+  private final Check check;
+  private final Duration interval;
+  private final Duration timeout;
+  private final CountDownLatch closed = new CountDownLatch(1);
+
+  // All guarded by this.
+  private @Nullable TableView table;
+  private @Nullable Readiness reported;
+  private boolean lastWasProblem;
+  private boolean checking;
+  private long checkingNanos;
+  private long lastGetNanos;
+
+  /**
+   * Creates a poller that is not running yet.
+   *
+   * @param subject what is checked, for messages, such as "the nftables maps"
+   */
+  public ReadinessPoller(String subject, Duration interval, Check check) {
+    this(subject, interval, TIMEOUT, check);
+  }
+
+  ReadinessPoller(String subject, Duration interval, Duration timeout, Check check) {
+    this.subject = subject;
+    this.interval = interval;
+    this.timeout = timeout;
+    this.check = check;
+  }
+
+  /** Returns the latest result, or "catching up" before the first one. Never blocks. */
+  public synchronized Readiness get(TableView current) {
+    long now = System.nanoTime();
+    if (table == null) {
+      Thread thread = new Thread(this::poll, "ssyncd-readiness of " + subject);
+      thread.setDaemon(true);
+      thread.start();
+    } else if (checking) {
+      checkingNanos += Math.min(MAX_GAP_NANOS, now - lastGetNanos);
+    }
+    table = current;
+    lastGetNanos = now;
+    Readiness last =
+        Objects.requireNonNullElseGet(
+            reported,
+            () ->
+                Readiness.catchingUp("the first check of " + subject + " is running", 0, interval));
+    return checkingNanos > timeout.toNanos()
+        ? last.worse(Readiness.notReady("the check of " + subject + " does not finish"))
+        : last;
+  }
+
+  private void poll() {
+    try (check) {
+      long pauseNanos = 0;
+      while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
+        long before = ProcessorTime.nanos();
+        boolean first = finish(runCheck(begin()));
+        // The first check loads classes, so its cost says nothing about the next one.
+        long cost = first ? 0 : ProcessorTime.nanos() - before;
+        pauseNanos = Math.max(interval.toNanos(), CPU_SHARE * cost);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (IOException e) {
+      log.warn("The check of {} could not release its resources: {}", subject, e.toString());
+    }
+  }
+
+  private Readiness runCheck(TableView current) throws InterruptedException {
+    try {
+      return check.run(current);
+    } catch (IOException e) {
+      return Readiness.notReady("cannot check " + subject + ": " + e.getMessage());
+    } catch (RuntimeException | LinkageError e) {
+      // The exception's message could contain client data, so only the log gets it.
+      Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
+      if (!failed.equals(reported())) {
+        log.error("The check of {} failed. This member is not ready.", subject, e);
+      }
+      return failed;
+    }
+  }
+
+  private synchronized @Nullable Readiness reported() {
+    return reported;
+  }
+
+  private synchronized TableView begin() {
+    checking = true;
+    return Objects.requireNonNull(table);
+  }
+
+  /** Returns whether this was the first result. */
+  private synchronized boolean finish(Readiness result) {
+    boolean first = reported == null;
+    if (first || lastWasProblem || !result.isProblem()) {
+      reported = result;
+    }
+    lastWasProblem = result.isProblem();
+    checking = false;
+    checkingNanos = 0;
+    return first;
+  }
+
+  /** Ends the thread after its current check, without waiting for it. */
+  @Override
+  public void close() {
+    closed.countDown();
+  }
+}

@@ -1,0 +1,142 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.readiness.ReadinessPoller;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import java.util.regex.Pattern;
+
+/**
+ * Checks that this host has the xt_recent tables of the replicated farms, and that they are large
+ * enough. A table exists exactly as long as an iptables rule names it.
+ *
+ * <p>A table is expected if {@code recent.tables} names it in full, or selects it while the cluster
+ * has entries for it. If all tables disappear, the last ones seen are expected as well.
+ */
+final class RecentReadiness implements ReadinessPoller.Check {
+  private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
+
+  /** The shortest time that the leader is given to replicate an eviction from its own table. */
+  private static final long MIN_EVICTION_LAG_MS = 1_500;
+
+  /**
+   * An entry that did not fit into the table.
+   *
+   * @param confirmed whether the leader kept it, which proves that its table is larger
+   */
+  private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
+
+  private final KernelTables tables;
+  private final LongSupplier nanoClock;
+  private final AtomicBoolean cleared = new AtomicBoolean();
+  private final Map<Scope, Overflow> overflows = new HashMap<>();
+  private Set<String> lastSeen = Set.of();
+
+  RecentReadiness(KernelTables tables, LongSupplier nanoClock) {
+    this.tables = tables;
+    this.nanoClock = nanoClock;
+  }
+
+  /** Stops expecting tables that have disappeared, after an operator's clear. From any thread. */
+  void forgetRemovedTables() {
+    cleared.set(true);
+  }
+
+  @Override
+  public Readiness run(TableView table) throws IOException {
+    Set<String> present = present();
+    if (cleared.getAndSet(false) || !present.isEmpty()) {
+      lastSeen = present;
+    }
+    SortedSet<String> expected = new TreeSet<>(lastSeen);
+    tables.config().tables().stream()
+        .filter(name -> !GLOB.matcher(name).find() && tables.selects(name))
+        .forEach(expected::add);
+    Map<Scope, Integer> counts = table.counts();
+    counts.keySet().stream()
+        .filter(scope -> scope.kind() == Kind.RECENT)
+        .forEach(scope -> expected.add(scope.name()));
+
+    int room = present.isEmpty() ? Integer.MAX_VALUE : tables.module().room();
+    overflows.keySet().removeIf(scope -> counts.getOrDefault(scope, 0) <= room);
+    Readiness result = Readiness.READY;
+    for (String name : expected) {
+      if (!present.contains(name)) {
+        result = result.worse(missing(name, present.isEmpty()));
+      } else if (counts.getOrDefault(Scope.table(name), 0) > room
+          && isTooSmall(name, room, table)) {
+        result =
+            result.worse(
+                Readiness.notReady(
+                    "the table %s holds %d entries (ip_list_tot), but the cluster has more for it"
+                        .formatted(name, room)));
+      }
+    }
+    return result;
+  }
+
+  private Set<String> present() throws IOException {
+    try {
+      return Set.copyOf(tables.names());
+    } catch (NoSuchFileException e) {
+      return Set.of(); // xt_recent is not loaded.
+    }
+  }
+
+  private Readiness missing(String name, boolean allMissing) {
+    if (tables.isElsewhere(name)) {
+      return Readiness.READY; // Its clients go into an nftables map, which has its own check.
+    }
+    if (!tables.selects(name)) {
+      return Readiness.notReady("recent.tables leaves out the table " + name).asDeliberate();
+    }
+    String reason = "the table " + name + " is missing, because no iptables rule names it";
+    // Each backend has its own table, so the rules that remain may still serve the clients.
+    return allMissing ? Readiness.unavailable(reason) : Readiness.notReady(reason);
+  }
+
+  /**
+   * Returns whether the leader keeps entries that do not fit here. If its table is equally small
+   * and full, the cluster also has too many entries, but only until the leader reads its table
+   * again. That takes longer for a large table: a millisecond per entry is allowed.
+   */
+  private boolean isTooSmall(String name, int room, TableView table) {
+    Scope scope = Scope.table(name);
+    long now = nanoClock.getAsLong();
+    long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, room));
+    Overflow last = overflows.get(scope);
+    if (last != null && now - last.sinceNanos() < lagNanos) {
+      return last.confirmed();
+    }
+    boolean kept = last != null && table.get(last.entry().key()) != null;
+    long expiredMs =
+        tables.policy(name).persistence().map(tables::overUntil).orElse(Long.MIN_VALUE);
+    Optional<SessionRecord> newestExcess =
+        table.records(scope).stream()
+            .filter(entry -> entry.usedMs() > expiredMs)
+            .sorted(Comparator.comparingLong(SessionRecord::usedMs).reversed())
+            .skip(room)
+            .findFirst();
+    if (newestExcess.isEmpty()) {
+      overflows.remove(scope);
+      return false;
+    }
+    overflows.put(scope, new Overflow(newestExcess.get(), now, kept));
+    return kept;
+  }
+}

@@ -1,0 +1,240 @@
+package io.ssyncd.sink.nft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.nft.FieldType;
+import io.ssyncd.source.nft.FieldTypes;
+import io.ssyncd.source.nft.HostMaps;
+import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.nft.NftConfig.RecentTables;
+import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.recent.ProcTables;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TableIntake;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The shipped example farm in the real kernel. */
+class NftReadinessTest {
+  private static final String RULES =
+      Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();
+  private static final String CLIENTS4 = "inet shop clients4";
+
+  private final TableIntake cluster = new TableIntake();
+  private NetworkNamespace host;
+  private NftReadiness check;
+
+  @BeforeEach
+  void start() throws Exception {
+    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    host = NetworkNamespace.create();
+    host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=0");
+    host.run("nft", "-f", RULES);
+    configure(Map.of(), "inet shop clients*");
+  }
+
+  @AfterEach
+  void end() throws Exception {
+    if (host != null) {
+      check.close();
+      host.close();
+    }
+  }
+
+  private static NftConfig config(Map<String, RecentTables> fromRecent, String... maps) {
+    return new NftConfig(
+        new MapGlobs(List.of(maps)),
+        Duration.ofSeconds(1),
+        10,
+        false,
+        Map.of("inet shop clients*", "inet shop backends"),
+        fromRecent);
+  }
+
+  private void configure(Map<String, RecentTables> fromRecent, String... maps) {
+    if (check != null) {
+      check.close();
+    }
+    check =
+        new NftReadiness(
+            config(fromRecent, maps),
+            HostMaps::open,
+            new Forwarding(Path.of("/proc/sys/net")),
+            new ProcTables(host.recentTables()));
+  }
+
+  private Readiness readiness() throws Exception {
+    return host.call(() -> check.run(cluster.table()));
+  }
+
+  private void hold(String map, FieldType key, int clients) {
+    FieldTypes keyType = new FieldTypes(List.of(key));
+    for (int i = 1; i <= clients; i++) {
+      Bytes address = Bytes.of(ByteBuffer.allocate(keyType.bytes()).putInt(0x0a090000 + i).array());
+      NftEntry entry =
+          new NftEntry(
+              map,
+              keyType,
+              address,
+              NftSinkFixture.MARK,
+              NftSinkFixture.mark(0x200),
+              600_000,
+              System.currentTimeMillis());
+      cluster.apply(new Mutation.Put(entry.toRecord()));
+    }
+  }
+
+  @Test
+  void findsEachLossOfRulesWithoutAnyRecord() throws Exception {
+    String[][] mishaps = {
+      {"flush ruleset", "is missing"},
+      {"flush table inet shop", "no active rule uses the map inet shop clients4"},
+      {"flush chain inet shop choose", "no active rule uses the map inet shop clients4"},
+      {"flush chain inet shop choose6", "no active rule uses the map inet shop clients6"},
+      {"flush chain inet shop translate", "the nat chain inet shop translate is empty"},
+      {"add table inet shop { flags dormant; }", "no active rule"},
+    };
+    for (String[] mishap : mishaps) {
+      assertThat(readiness()).isEqualTo(Readiness.READY);
+      host.run("nft", mishap[0]);
+      assertThat(readiness().impact()).as(mishap[0]).isEqualTo(Impact.OUTAGE);
+      assertThat(readiness().reason()).as(mishap[0]).contains(mishap[1]);
+      host.run("nft", "flush ruleset");
+      host.run("nft", "-f", RULES);
+    }
+  }
+
+  @Test
+  void followsVerdictMaps() throws Exception {
+    host.run(
+        "nft",
+        """
+        flush chain inet shop choose
+        add map inet shop farms { type inet_service : verdict; elements = { 80 : goto choose4 }; }
+        add rule inet shop choose tcp dport vmap @farms
+        add rule inet shop choose udp dport vmap { 53 : jump choose6, 54 : drop }
+        """);
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    host.run("nft", "flush map inet shop farms");
+    assertThat(readiness().reason()).isEqualTo("no active rule uses the map " + CLIENTS4);
+  }
+
+  @Test
+  void needsForwardingOnlyForTheFamiliesInUse() throws Exception {
+    host.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
+    assertThat(readiness().reason()).contains("net.ipv4.ip_forward");
+    host.run("ip", "link", "add", "front", "type", "bridge");
+    host.run("sysctl", "-qw", "net.ipv4.conf.front.forwarding=1");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    hold("inet shop clients6", FieldType.IPV6_ADDR, 1);
+    assertThat(readiness().reason()).contains("net.ipv6.conf.all.forwarding");
+    host.run("sysctl", "-qw", "net.ipv6.conf.all.forwarding=1");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void expectsMapsThatAreNamedInFullOrHaveRecords() throws Exception {
+    configure(Map.of(), "inet shop clients*", "ip later *");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    hold("ip other farm", FieldType.IPV4_ADDR, 1);
+    assertThat(readiness().deliberate()).as("a farm of other hosts").isTrue();
+    hold("ip later farm", FieldType.IPV4_ADDR, 1);
+    assertThat(readiness()).isEqualTo(Readiness.unavailable("the map ip later farm is missing"));
+    configure(Map.of(), "inet shop clients*", "ip named map");
+    assertThat(readiness()).isEqualTo(Readiness.unavailable("the map ip named map is missing"));
+  }
+
+  @Test
+  void aMapMustFitItsRecords() throws Exception {
+    String small = "inet shop clients_small";
+    host.run(
+        "nft",
+        """
+        add map inet shop clients_small { type ipv4_addr : mark; timeout 10m; size 3; }
+        add rule inet shop choose ct mark set ip saddr map @clients_small
+        """);
+    hold(small, FieldType.IPV4_ADDR, 3);
+    assertThat(readiness()).as("full everywhere").isEqualTo(Readiness.READY);
+    host.run("nft", "flush set inet shop backends");
+    assertThat(readiness().reason()).contains("backends is empty");
+    host.run("nft", "add element inet shop backends { 0x200 }");
+    hold(small, FieldType.IPV4_ADDR, 4);
+    assertThat(readiness().reason()).contains("has the size 3");
+    hold(CLIENTS4, FieldType.IPV6_ADDR, 1);
+    assertThat(readiness().reason()).contains("its sessions have the type ipv6_addr : mark");
+  }
+
+  @Test
+  void missingMapsAreDeliberateWhileTheHostStillHasTheIptablesFarm() throws Exception {
+    configure(Map.of(CLIENTS4, new RecentTables("_shop_0x*_sessions", 600)), "inet shop clients*");
+    host.run("nft", "flush ruleset");
+    host.recentTable("_shop_0x200_sessions", false);
+    assertThat(readiness().deliberate()).isTrue();
+    hold("inet shop clients6", FieldType.IPV6_ADDR, 1);
+    assertThat(readiness().deliberate()).isTrue();
+    host.dropRecentTable("_shop_0x200_sessions", false);
+    assertThat(readiness().isProblem()).as("it has neither farm").isTrue();
+  }
+
+  @Test
+  void unreadableNftablesAreUnavailable() throws Exception {
+    NftReadiness denied =
+        new NftReadiness(
+            config(Map.of(), CLIENTS4),
+            () -> {
+              throw new IOException("denied");
+            },
+            new Forwarding(Path.of("/proc/sys/net")),
+            new ProcTables(host.recentTables()));
+    assertThat(denied.run(cluster.table()))
+        .isEqualTo(Readiness.unavailable("nftables cannot be read: denied"));
+  }
+
+  @Test
+  void anIdleStandbyRefillsAMapThatLostElements() throws Exception {
+    hold(CLIENTS4, FieldType.IPV4_ADDR, 300);
+    Set<Scope> map = Set.of(new Scope(Kind.NFT, CLIENTS4));
+    WriteOrder routine =
+        new WriteOrder(cluster.table(), map, false, false, WriteOrder.Fence.NONE, true);
+    try (NftEndpoint standby = new NftEndpoint(config(Map.of(), CLIENTS4), this::open)) {
+      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(300);
+      host.call(() -> standby.readiness(cluster.table())); // Its thread inherits the namespace.
+
+      host.run("nft", "flush map " + CLIENTS4);
+      await().until(() -> standby.sink().emptied().equals(map));
+      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(300);
+
+      host.run("nft", "delete element " + CLIENTS4 + " { 10.9.0.77 }");
+      await().until(() -> standby.sink().emptied().equals(map));
+      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(1);
+      assertThat(standby.readiness(cluster.table())).contains(Readiness.READY);
+    }
+  }
+
+  private NftMaps open() throws IOException {
+    try {
+      return host.call(HostMaps::open);
+    } catch (InterruptedException e) {
+      throw new IOException(e);
+    }
+  }
+}

@@ -1,0 +1,86 @@
+package io.ssyncd.sink.readiness;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.table.TableView;
+import io.ssyncd.testkit.TableIntake;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class ReadinessPollerTest {
+  private static final Readiness MISSING = Readiness.unavailable("missing");
+
+  private final TableView table = new TableIntake().table();
+  private final BlockingQueue<ReadinessPoller.Check> results = new LinkedBlockingQueue<>();
+  private final Semaphore begun = new Semaphore(0);
+  private ReadinessPoller poller = poller(Duration.ofHours(1));
+
+  private ReadinessPoller poller(Duration timeout) {
+    return new ReadinessPoller(
+        "the maps",
+        Duration.ofMillis(1),
+        timeout,
+        current -> {
+          begun.release();
+          return results.take().run(current);
+        });
+  }
+
+  @AfterEach
+  void close() {
+    poller.close();
+    results.add(current -> Readiness.READY);
+  }
+
+  private Readiness start() throws InterruptedException {
+    Readiness first = poller.get(table);
+    begun.acquire();
+    return first;
+  }
+
+  /** Lets the running check end in that way, and waits until the next one has begun. */
+  private Readiness after(ReadinessPoller.Check result) throws InterruptedException {
+    results.add(result);
+    begun.acquire();
+    return poller.get(table);
+  }
+
+  @Test
+  void reportsAProblemAfterTwoChecksAndARecoveryAfterOne() throws Exception {
+    assertThat(start().state()).isEqualTo(Readiness.State.CATCHING_UP);
+    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+    assertThat(after(current -> MISSING)).isEqualTo(Readiness.READY);
+    assertThat(after(current -> MISSING)).isEqualTo(MISSING);
+    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aFailedCheckIsNotReadyAndTheNextOneStillRuns() throws Exception {
+    start();
+    ReadinessPoller.Check unreadable =
+        current -> {
+          throw new IOException("denied");
+        };
+    ReadinessPoller.Check broken =
+        current -> {
+          throw new IllegalStateException("a session key");
+        };
+    assertThat(after(unreadable)).isEqualTo(Readiness.notReady("cannot check the maps: denied"));
+    assertThat(after(broken).reason()).contains("failed").doesNotContain("session key");
+    assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aCheckThatHangsIsNotReady() throws Exception {
+    poller = poller(Duration.ofMillis(50));
+    start();
+    await().untilAsserted(() -> assertThat(poller.get(table).reason()).contains("does not finish"));
+  }
+}

@@ -1,0 +1,100 @@
+package io.ssyncd.sink.recent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.source.recent.KernelTables;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The kernel has the table T, with room for 100 entries. */
+class RecentReadinessTest extends RecentSinkFixture {
+  private RecentReadiness check;
+  private long nanos;
+
+  @BeforeEach
+  void createCheck() {
+    check = new RecentReadiness(tables, () -> nanos);
+  }
+
+  private void select(String... globs) {
+    tables = new KernelTables(tables.config().withTables(List.of(globs)), kernel);
+    createCheck();
+  }
+
+  private Readiness aSecondLater() throws IOException {
+    nanos += TimeUnit.SECONDS.toNanos(1);
+    return check.run(cluster.table());
+  }
+
+  @Test
+  void aTableWithEntriesMustExist() throws IOException {
+    hold("T", v4(1), 0);
+    hold("U", v4(2), 0);
+    assertThat(aSecondLater().impact()).isEqualTo(Impact.STATE_LOST);
+    kernel.drop("T");
+    assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
+    kernel.table("T");
+    kernel.table("U");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void withoutEntriesTheLossOfAllTablesCountsUntilAClear() throws IOException {
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    kernel.drop("T");
+    assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
+    check.forgetRemovedTables();
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aTableNamedInFullMustExistButAGlobMayWait() throws IOException {
+    select("T", "later*");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    select("T", "U");
+    assertThat(aSecondLater().reason()).contains("table U is missing");
+  }
+
+  @Test
+  void tablesThatAreLeftOutOrMigratedAreNoProblem() throws IOException {
+    hold("U", v4(1), 0);
+    select("T");
+    assertThat(aSecondLater().deliberate()).isTrue();
+    select("*");
+    tables.takenInElsewhere(scope -> true);
+    kernel.drop("T");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aTableIsTooSmallIfTheLeaderKeepsMoreEntries() throws IOException {
+    for (int i = 0; i < 101; i++) {
+      hold("T", v4(i), i);
+    }
+    aSecondLater();
+    aSecondLater();
+    assertThat(aSecondLater().reason()).contains("ip_list_tot");
+    cluster.apply(new Mutation.Delete(new RecentKey("T", v4(0).toBytes())));
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aTableThatOverflowsOnTheLeaderTooIsReady() throws IOException {
+    for (int i = 0; i < 2000; i++) {
+      hold("T", v4(i), 2000 - i);
+      if (i >= 150) { // The leader replicates each eviction a little late.
+        cluster.apply(new Mutation.Delete(new RecentKey("T", v4(i - 150).toBytes())));
+      }
+      if (i % 100 == 0) {
+        assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+      }
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.source.nft;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+
+/** Collects the chains of one table, and finds those that packets can reach. */
+final class ChainGraph {
+  /** What the rules of one chain refer to. */
+  static final class Chain {
+    final Set<String> maps = new HashSet<>();
+    final Set<String> targets = new HashSet<>();
+    boolean hooked;
+    boolean natAtPrerouting;
+    boolean hasRules;
+    boolean dnat4;
+    boolean dnat6;
+
+    /** Whether it has a verdict map whose elements are unknown, and so may jump to any chain. */
+    boolean unknownTargets;
+  }
+
+  private final Map<String, Chain> chains = new HashMap<>();
+  private boolean dormant;
+
+  /** Returns the chain of that name, which is created at the first call. */
+  Chain chain(String name) {
+    return chains.computeIfAbsent(name, unused -> new Chain());
+  }
+
+  /** Marks the table as dormant: its chains are not attached to their hooks. */
+  void setDormant() {
+    dormant = true;
+  }
+
+  TableRules rules() {
+    Deque<String> pending = new ArrayDeque<>();
+    Set<String> empty = new HashSet<>();
+    chains.forEach(
+        (name, chain) -> {
+          if (chain.hooked && !dormant) {
+            pending.add(name);
+          }
+          if (chain.natAtPrerouting && !chain.hasRules) {
+            empty.add(name);
+          }
+        });
+    Set<String> reached = new HashSet<>();
+    Set<String> maps = new HashSet<>();
+    boolean dnat4 = false;
+    boolean dnat6 = false;
+    while (!pending.isEmpty()) {
+      String name = pending.remove();
+      Chain chain = chains.get(name);
+      if (chain != null && reached.add(name)) {
+        maps.addAll(chain.maps);
+        dnat4 |= chain.dnat4;
+        dnat6 |= chain.dnat6;
+        pending.addAll(chain.unknownTargets ? chains.keySet() : chain.targets);
+      }
+    }
+    return new TableRules(maps, dnat4, dnat6, empty);
+  }
+}

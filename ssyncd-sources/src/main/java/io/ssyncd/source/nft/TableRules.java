@@ -1,0 +1,21 @@
+package io.ssyncd.source.nft;
+
+import java.util.Set;
+
+/**
+ * What the active rules of one nftables table do. A rule is active if its table is not dormant and
+ * packets can reach its chain from a hook.
+ *
+ * @param usedMaps the maps and sets that active rules read or update, without family and table
+ * @param dnat4 whether an active rule translates the destination of IPv4 packets
+ * @param dnat6 the same for IPv6
+ * @param emptyDnatChains the chains of type nat at the prerouting hook that contain no rule
+ */
+public record TableRules(
+    Set<String> usedMaps, boolean dnat4, boolean dnat6, Set<String> emptyDnatChains) {
+
+  public TableRules {
+    usedMaps = Set.copyOf(usedMaps);
+    emptyDnatChains = Set.copyOf(emptyDnatChains);
+  }
+}

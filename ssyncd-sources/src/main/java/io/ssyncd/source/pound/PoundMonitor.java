@@ -1,0 +1,113 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds a dead, hung or deaf Pound, even if it has no traffic, and without dumps. One thread calls
+ * {@link #check} a few times a second.
+ *
+ * <p>A stopped process shows in {@code /proc}. Other hangs are found by a ping: a frame that Pound
+ * reads and ignores. Pound logs a line for each frame, so pings are rare where {@code /proc} shows
+ * the process.
+ */
+public final class PoundMonitor {
+  private static final Duration PING_INTERVAL = Duration.ofSeconds(30);
+
+  /** For a Pound in another pid namespace. */
+  private static final Duration PING_INTERVAL_WITHOUT_PROC = Duration.ofSeconds(1);
+
+  private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
+
+  /** A shorter stop, or a shorter reconnection to a running process, is no outage. */
+  private static final Duration GRACE = Duration.ofMillis(1_200);
+
+  private static final Logger log = LoggerFactory.getLogger(PoundMonitor.class);
+
+  private final PoundLink link;
+  private @Nullable PoundConnection watched;
+  private @Nullable SocketVisits visits;
+  private long connectedNanos;
+  private long runningNanos;
+  private long pingNanos;
+
+  /** Creates a monitor of that link's Pound. */
+  public PoundMonitor(PoundLink link) {
+    this.link = link;
+  }
+
+  /** Returns whether Pound runs and reports its sessions. Its configuration is not considered. */
+  public Readiness check() {
+    long now = System.nanoTime();
+    PoundConnection connection = link.connected();
+    if (connection == null) {
+      return disconnected(now);
+    }
+    PeerProcess process = connection.peer().process();
+    if (connection != watched) {
+      watched = connection;
+      visits = process.pid() == 0 ? null : SocketVisits.watch(link.socket());
+      runningNanos = now;
+      pingNanos = now;
+    }
+    connectedNanos = now;
+    if (!process.isStopped()) {
+      runningNanos = now;
+    } else if (now - runningNanos > GRACE.toNanos()) {
+      return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
+    }
+    if (connection.stalled() || isPingOverdue(connection, now)) {
+      return Readiness.unavailable("Pound does not read its session socket");
+    }
+    if (visits != null && visits.wasVisited()) {
+      // Pound sends events only to its newest connection, and to none after that one is closed.
+      log.warn(
+          "http {}: Another program connected to {}, which silences Pound's events. Reconnecting.",
+          link.config().farm(),
+          link.socket());
+      visits = null;
+      connection.endSoon();
+    }
+    Dump dump = connection.lastDump();
+    if (dump == null) {
+      return Readiness.catchingUp("Pound's sessions are being read", 0, Duration.ZERO);
+    }
+    return dump.liveness() == Dump.Liveness.DEAF
+        ? Readiness.mute("Pound no longer reports its sessions (pound-deaf)")
+        : Readiness.READY;
+  }
+
+  private Readiness disconnected(long now) {
+    Warning problem = link.problem();
+    boolean reconnecting =
+        watched != null
+            && now - connectedNanos < GRACE.toNanos()
+            && watched.peer().process().isRunning();
+    return problem == null || reconnecting
+        ? Readiness.catchingUp("the connection to Pound is being opened", 0, Duration.ZERO)
+        : Readiness.unavailable("Pound is not reachable: " + problem.text());
+  }
+
+  /** Sends a ping when one is due, and returns whether the last one is still unread. */
+  private boolean isPingOverdue(PoundConnection connection, long now) {
+    if (connection.isPingUnread()) {
+      return now - pingNanos > PING_TIMEOUT.toNanos();
+    }
+    boolean visible = connection.peer().process().pid() != 0;
+    Duration interval = visible ? PING_INTERVAL : PING_INTERVAL_WITHOUT_PROC;
+    try {
+      if (now - pingNanos >= interval.toNanos() && connection.pingIfIdle(interval)) {
+        pingNanos = now;
+      }
+    } catch (IOException e) {
+      // The reading thread sees the same broken connection and reports it.
+      log.debug("http {}: The ping failed: {}", link.config().farm(), e.toString());
+    }
+    return false;
+  }
+}
