@@ -11,9 +11,12 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.Notice;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -218,6 +221,7 @@ public final class NodeTicks {
     if (!leads) {
       learnMaintenance();
     }
+    learnLeadersConfigurations();
     parts.announcer.publish();
     parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
     parts.digests.tick(leads);
@@ -233,6 +237,22 @@ public final class NodeTicks {
       Bytes what = leaders.get(local.feed().name());
       if (what != null) {
         local.tell(endpoint -> endpoint.learnMaintenance(what));
+      }
+    }
+  }
+
+  /** Lets each endpoint tell a backend that it alone lacks from one that all members lack. */
+  private void learnLeadersConfigurations() {
+    String leader = parts.raft.status().leader();
+    for (Members.Known known : parts.members.known()) {
+      Notice notice = known.notice();
+      if (notice != null && known.member().name().equals(leader)) {
+        Map<String, String> digests =
+            parts.config.name().equals(leader) ? Map.of() : notice.configurations();
+        for (LocalFeed local : parts.feeds.all()) {
+          Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
+          local.tell(endpoint -> endpoint.learnLeadersConfiguration(digest));
+        }
       }
     }
   }

@@ -381,6 +381,17 @@ public enum WarningCatalogue {
           + " members, the warning ends within the longest TTL.",
       "Use the same service names on all members. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
+  SESSIONS_REFUSED(
+      Topic.POUND,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "This member's Pound would refuse sessions",
+      "Use the same pound.cfg everywhere; see ssyncdctl write --dry-run http.",
+      "This host's `pound.cfg` has several services of one name on a port, or another address for a"
+          + " backend, so a failover to this host would move clients. The message gives the"
+          + " reason.",
+      "Correct `pound.cfg` and restart that Pound. `ssyncdctl write --dry-run http` lists the"
+          + " sessions."),
   GLOBAL_SESSIONS(
       Topic.POUND,
       Severity.DEGRADED,
