@@ -1,6 +1,10 @@
 package io.ssyncd.node;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -37,6 +41,11 @@ public final class HostClock {
   private long deviation;
   private boolean leapt;
   private long leaptAtMs;
+
+  /** How far each other member's wall clock is ahead of this host's monotonic clock. */
+  private List<Long> peers = List.of();
+
+  private long error;
 
   /**
    * A clock of its own, for tests.
@@ -77,8 +86,65 @@ public final class HostClock {
           "this host's clock was set {} ms {}: times of sessions are off by that",
           Math.abs(jump),
           jump > 0 ? "forward" : "back");
+      updateError();
     }
     return wall;
+  }
+
+  /**
+   * Cluster time, in milliseconds since 1970: the wall clock without its {@linkplain #errorMillis
+   * error}. A step of one member's clock does not change it.
+   */
+  public synchronized long clusterMillis() {
+    long wall = millis();
+    return wall - error;
+  }
+
+  /**
+   * How far the wall clock is ahead of the median of all members' clocks, in whole seconds
+   * expressed as milliseconds. It is zero while the clocks agree within {@link #LEAST_JUMP}. If no
+   * other member's clock is known, only a step back is corrected, see {@link #behindMillis}.
+   */
+  public synchronized long errorMillis() {
+    long unused = millis();
+    return error;
+  }
+
+  /**
+   * Sets the clocks from which cluster time is derived; called by the node.
+   *
+   * @param aheadOfSteadyMs how far each other member's wall clock is ahead of {@link #steadyMillis}
+   */
+  public synchronized void setPeerClocks(Collection<Long> aheadOfSteadyMs) {
+    long before = errorMillis();
+    peers = List.copyOf(aheadOfSteadyMs);
+    updateError();
+    if (before - error >= LEAST_JUMP.toMillis()) {
+      // Cluster time has stepped forward, although this host's clock has not.
+      leapt = true;
+      leaptAtMs = steadyMillis();
+    }
+  }
+
+  private void updateError() {
+    long measured = peers.isEmpty() ? -steppedBackMs() : difference - medianAheadOfSteadyMs();
+    // The hysteresis keeps jitter of the estimates from shifting timestamps.
+    if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
+      error = 0;
+    } else if (Math.abs(measured - error) >= LEAST_JUMP.toMillis()) {
+      error = Math.round(measured / 1000.0) * 1000;
+    }
+  }
+
+  private long medianAheadOfSteadyMs() {
+    List<Long> clocks = new ArrayList<>(peers);
+    clocks.add(difference);
+    if (clocks.size() % 2 == 0) {
+      // This host's clock without its steps breaks the tie, which decides in a cluster of two.
+      clocks.add(difference - deviation);
+    }
+    Collections.sort(clocks);
+    return clocks.get(clocks.size() / 2);
   }
 
   /**
@@ -118,6 +184,10 @@ public final class HostClock {
    */
   public synchronized long behindMillis() {
     long unused = millis();
+    return steppedBackMs();
+  }
+
+  private long steppedBackMs() {
     return deviation < 0 && -deviation <= LARGEST_JUMP.toMillis() ? -deviation : 0;
   }
 }

@@ -3,6 +3,7 @@ package io.ssyncd.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class HostClockTest {
@@ -70,5 +71,46 @@ class HostClockTest {
   void setBackByMoreThanADay_itHadBeenWrong() {
     setMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
+  }
+
+  @Test
+  void clusterTimeIgnoresAStepAwayFromTheOtherMembers() {
+    long rightMs = clock.millis();
+    for (List<Long> peers : List.of(List.of(setMs), List.of(setMs, setMs + 40))) {
+      clock.setPeerClocks(peers);
+      for (long stepMs : new long[] {HOUR, -2 * HOUR, HOUR}) {
+        setMs += stepMs;
+        assertThat(clock.clusterMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
+      }
+      assertThat(clock.errorMillis()).isZero();
+    }
+  }
+
+  @Test
+  void clusterTimeIgnoresAStepOfOneOtherMember() {
+    clock.setPeerClocks(List.of(setMs + HOUR));
+    assertThat(clock.errorMillis()).isZero();
+    clock.setPeerClocks(List.of(setMs + HOUR, setMs));
+    assertThat(clock.errorMillis()).isZero();
+  }
+
+  @Test
+  void aClockThatStartedWrongIsCorrectedUntilItIsSetRight() {
+    clock.setPeerClocks(List.of(setMs + HOUR, setMs + HOUR));
+    assertThat(clock.errorMillis()).isEqualTo(-HOUR);
+    assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
+
+    setMs += HOUR;
+    assertThat(clock.errorMillis()).isZero();
+  }
+
+  @Test
+  void jitterOfTheEstimatesDoesNotChangeTheError() {
+    long rightMs = setMs;
+    setMs += HOUR + 500;
+    clock.setPeerClocks(List.of(rightMs + 20, rightMs + 20));
+    long error = clock.errorMillis();
+    clock.setPeerClocks(List.of(rightMs - 20, rightMs - 20));
+    assertThat(clock.errorMillis()).isEqualTo(error).isEqualTo(HOUR);
   }
 }

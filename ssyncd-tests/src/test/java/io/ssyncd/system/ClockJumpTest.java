@@ -132,15 +132,23 @@ class ClockJumpTest {
   }
 
   @Test
-  void aLeaderAnHourAheadExpiresNobodyAndLeavesAllToItsHeir() {
+  void aMemberAnHourAheadKeepsItsPoundFilledAndLosesNoSession() {
     set(leader, HOUR);
     awaitMore();
-    // The real one does so within a minute.
-    leader.pound("f1").command("expire");
-    cluster.awaitThat(
-        "an expiry of the leader",
-        () -> leader.output().contains("sessions do not expire: they only look old"));
-    set(leader, Duration.ZERO);
+    for (Member member : List.of(leader, follower)) {
+      // Only one clock is wrong at a time.
+      set(member == leader ? follower : leader, Duration.ZERO);
+      awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
+      set(member, HOUR);
+      // The real Pound sweeps within its Alive interval.
+      cluster.awaitThat(
+          "the sessions in the Pound of " + member.name() + " survive its sweep",
+          () -> {
+            member.pound("f1").command("expire");
+            return member.pound("f1").sessions().size() >= EARLIER + SOME;
+          });
+    }
+    set(follower, Duration.ZERO);
 
     assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(leader);
     leader.losePower();

@@ -51,7 +51,8 @@ class PurgeTest {
     cluster.awaitSessions("f1", 51);
     Member away = cluster.followers().get(0);
     Member stays = cluster.followers().get(1);
-    away.kill();
+    cluster.awaitThat("its Pound has the session", () -> away.pound("f1").sessions().size() == 51);
+    away.stop();
     for (Member member : cluster.members()) {
       assertThat(filesWith(KEY, member)).as(member.name() + " before").isNotEmpty();
     }
@@ -77,17 +78,39 @@ class PurgeTest {
     cluster.awaitThat(
         "all members have told so", () -> leader.ctl("purge", "--key", KEY).exit() == 0);
     assertThat(leader.ctl("show", "http").ok().out()).contains("bob-0").doesNotContain(KEY);
-    // Its Pound has the session still: it is not taken for news when its node leads again.
-    for (Member next : List.of(stays, leader)) {
-      cluster.awaitThat("it takes over", () -> next.ctl("switch", "master").exit() == 0);
-      cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
+    // The Pounds keep the session, and the restarted daemons know only the purge's snapshot.
+    restartDaemons();
+    int sessions = 50;
+    for (Member next : List.of(away, leader)) {
+      lead(next);
+      next.pound("f1").traffic(next.name() + "-", 1);
+      cluster.awaitSessions("f1", ++sessions);
+      assertThat(next.ctl("show", "http").ok().out()).contains("bob-0").doesNotContain(KEY);
     }
-    leader.pound("f1").traffic("carol-", 1);
-    cluster.awaitSessions("f1", 51);
-    assertThat(leader.ctl("show", "http").ok().out()).contains("carol-0").doesNotContain(KEY);
+    leader.pound("f1").traffic("alice-", 1);
+    cluster.awaitSessions("f1", ++sessions);
+
+    leader.ctl("clear", "http", "--yes").ok();
+    // A purge that finds nothing still replaces the log that held the clear with a snapshot.
+    leader.ctl("purge", "--key", "nobody").ok();
+    restartDaemons();
+    cluster.awaitLeader().pound("f1").traffic("carol-", 1);
+    cluster.awaitThat(
+        "carol is replicated", () -> leader.ctl("show", "http").out().contains("carol-0"));
+    cluster.awaitSessions("f1", 1);
     for (Member member : cluster.members()) {
       assertThat(member.output()).as("the log of " + member.name()).doesNotContain(KEY);
     }
+  }
+
+  private void restartDaemons() {
+    cluster.members().forEach(Member::stop);
+    cluster.start().awaitLeader();
+  }
+
+  private void lead(Member next) {
+    cluster.awaitThat("it takes over", () -> next.ctl("switch", "master").exit() == 0);
+    cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
   }
 
   private static List<Path> filesWith(String text, Member member) {

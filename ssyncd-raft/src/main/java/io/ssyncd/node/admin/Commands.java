@@ -5,6 +5,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.table.DropWatermark;
@@ -58,7 +59,7 @@ public final class Commands {
   private static UUID requestId(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.Clear clear) {
       DropWatermark.Target target = DropWatermark.Target.of(clear.kind(), clear.scope());
-      return new DropWatermark(target, System.currentTimeMillis()).newRequestId();
+      return new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
     }
     return UUID.randomUUID();
   }

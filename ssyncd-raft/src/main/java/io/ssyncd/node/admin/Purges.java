@@ -5,6 +5,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.base.Proposer;
@@ -125,7 +126,7 @@ public final class Purges {
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : found.keySet()) {
       DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
-      UUID request = new DropWatermark(target, System.currentTimeMillis()).newRequestId();
+      UUID request = new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
       var unused =
           proposer.commit(EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)), STEP);
     }

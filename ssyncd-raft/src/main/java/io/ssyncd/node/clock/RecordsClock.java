@@ -45,6 +45,7 @@ public final class RecordsClock {
   private static final Logger log = LoggerFactory.getLogger(RecordsClock.class);
 
   private final HostClock clock;
+  private final PeerClocks peers;
   private final Runnable changed;
   private volatile long aheadMs;
 
@@ -68,6 +69,7 @@ public final class RecordsClock {
    */
   public RecordsClock(HostClock clock, Runnable changed) {
     this.clock = clock;
+    this.peers = new PeerClocks(clock);
     this.changed = changed;
   }
 
@@ -82,8 +84,12 @@ public final class RecordsClock {
     use(0);
   }
 
-  /** Looks who collects, and what is known of its clock; to be called some times a second. */
+  /**
+   * Notes which member collects, and updates the estimates of all members' clocks. To be called
+   * several times a second.
+   */
   public void look(List<Members.Known> members, String self) {
+    peers.update(members.stream().map(Members.Known::member).toList(), self);
     OptionalLong ours = clock.aheadOfSteadyMillis();
     if (ours.isPresent()) {
       look(members, self, ours.getAsLong());

@@ -4,6 +4,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.Mirror;
+import io.ssyncd.source.pound.PoundTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -23,11 +24,13 @@ final class HeldSessions {
   private static final int FEW = 1_000;
 
   private final Mirror mirror;
+  private final PoundTime time;
   private final Map<HttpKey, HttpSession> written = new ConcurrentHashMap<>();
   private volatile @Nullable Dump dump;
 
-  HeldSessions(Mirror mirror) {
+  HeldSessions(Mirror mirror, PoundTime time) {
     this.mirror = mirror;
+    this.time = time;
   }
 
   /**
@@ -66,7 +69,9 @@ final class HeldSessions {
     Dump last = dump;
     HttpSession told = last == null ? null : mirror.get(key, last);
     HttpSession sent = written.get(key);
-    return sent == null || told != null && told.lastAccessMs() > sent.lastAccessMs() ? told : sent;
+    HttpSession held =
+        sent == null || told != null && told.lastAccessMs() > sent.lastAccessMs() ? told : sent;
+    return held == null ? null : time.asPoundAgesIt(held);
   }
 
   /** How many there are. */

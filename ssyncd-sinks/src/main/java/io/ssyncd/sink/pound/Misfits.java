@@ -84,7 +84,7 @@ final class Misfits {
       scanDue.set(true);
       return;
     }
-    long nowMs = link.config().clock().millis();
+    long nowMs = link.config().clock().clusterMillis();
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put
           && put.session() instanceof HttpSession session
@@ -125,7 +125,7 @@ final class Misfits {
 
   private Map<Reason, Long> scan(TableView table, PoundFarm farm, Optional<String> leaders) {
     boolean differs = leaders.isPresent() && !leaders.get().equals(farm.config().digest());
-    long nowMs = link.config().clock().millis();
+    long nowMs = link.config().clock().clusterMillis();
     Map<Reason, Long> refused = new EnumMap<>(Reason.class);
     Set<Backend> removed = new HashSet<>();
     for (SessionRecord record : table.records(scope)) {

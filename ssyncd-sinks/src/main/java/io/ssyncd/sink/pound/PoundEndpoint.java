@@ -26,8 +26,12 @@ import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.pound.SessionType;
 import io.ssyncd.table.TableView;
 import java.nio.file.Path;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -165,6 +169,32 @@ public final class PoundEndpoint implements Endpoint {
   @Override
   public SessionSink sink() {
     return sink;
+  }
+
+  /** Pound cannot delete sessions; see {@link #compareAfterDrop}. */
+  @Override
+  public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
+    compareAfterDrop();
+    return Collections.emptySortedMap();
+  }
+
+  /** Pound cannot delete sessions; see {@link #compareAfterDrop}. */
+  @Override
+  public int forget(Collection<SessionKey> keys) {
+    if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
+      compareAfterDrop();
+    }
+    return 0;
+  }
+
+  /**
+   * Lets the source learn which sessions the cluster has dropped. Otherwise it would thin out the
+   * next request of such a client as a refresh, and the session would not be replicated again.
+   */
+  private void compareAfterDrop() {
+    if (source.reporting()) {
+      source.resync();
+    }
   }
 
   /** The link, for its status. */

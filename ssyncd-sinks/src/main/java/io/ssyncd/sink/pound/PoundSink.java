@@ -95,9 +95,9 @@ public final class PoundSink implements SessionSink {
     this.tool = tool.map(found -> new PoundctlReadBack(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new ChangedSessions(link.config().farm());
-    this.held = new HeldSessions(link.mirror());
+    this.held = new HeldSessions(link.mirror(), link.time());
     this.afterwards = new PromotionReadBack(link, feed, this::goBy);
-    this.writer = new SessionWriter(feed, held);
+    this.writer = new SessionWriter(feed, held, link.time());
     link.whenGone(this::gone);
   }
 
@@ -149,6 +149,8 @@ public final class PoundSink implements SessionSink {
       plan(order, null, farm, description, tally, before);
     } else {
       // A process that was not written, and an operator, have everything looked at.
+      long clockErrorMs = link.time().errorMs();
+      boolean afterClockStep = link.time().needsRewrite();
       boolean some = (order.routine() || order.promotion()) && !link.isUnwritten();
       Set<HttpKey> taken = changed.take();
       boolean done = false;
@@ -156,6 +158,9 @@ public final class PoundSink implements SessionSink {
         WritePlan plan = plan(order, some ? taken : null, farm, description, tally, before);
         carryOut(plan, pound, description.config(), order, tally);
         done = true;
+        if (afterClockStep) {
+          link.time().rewritten(clockErrorMs);
+        }
       } finally {
         if (!done) {
           changed.giveBack(some ? taken : null);
@@ -183,7 +188,7 @@ public final class PoundSink implements SessionSink {
       FarmFile.Description description,
       ScopeReport.Tally tally,
       Dump before) {
-    long now = link.config().clock().millis();
+    long now = link.config().clock().clusterMillis();
     List<SessionRecord> records =
         only == null
             ? order.table().records(scope)
@@ -340,7 +345,7 @@ public final class PoundSink implements SessionSink {
     ReadBack.Listing listing =
         tool.isEmpty() || routine ? null : tool.get().listing(sessions, tally);
     ReadBack back =
-        new ReadBack(link.mirror(), after, listing, config, link.config().clock().millis());
+        new ReadBack(link.mirror(), after, listing, config, link.config().clock().clusterMillis());
     sessions.forEach(session -> back.judge(session, tally));
   }
 

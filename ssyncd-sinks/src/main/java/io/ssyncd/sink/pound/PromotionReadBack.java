@@ -66,7 +66,7 @@ final class PromotionReadBack {
   }
 
   private void compare(List<HttpSession> written, Dump after) {
-    long now = link.config().clock().millis();
+    long now = link.config().clock().clusterMillis();
     PoundFarm farm = link.farm().running();
     long count =
         written.stream()

@@ -6,6 +6,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.FrameEncoder;
 import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundTime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -21,12 +22,14 @@ import java.util.concurrent.TimeUnit;
 final class SessionWriter {
   private final Feed feed;
   private final HeldSessions held;
+  private final PoundTime time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
   private final List<HttpSession> piece = new ArrayList<>();
   private int sent;
   private volatile int left = -1;
 
-  SessionWriter(Feed feed, HeldSessions held) {
+  SessionWriter(Feed feed, HeldSessions held, PoundTime time) {
+    this.time = time;
     this.feed = feed;
     this.held = held;
   }
@@ -50,7 +53,7 @@ final class SessionWriter {
         if (buffer.position() + FrameEncoder.MAX_FRAME > most && buffer.position() > 0) {
           flush(pound, order, sessions.size());
         }
-        FrameEncoder.write(session, buffer);
+        FrameEncoder.write(time.toPound(session), buffer);
         piece.add(session);
       }
       flush(pound, order, sessions.size());

@@ -7,6 +7,7 @@ import io.ssyncd.pound.standin.PoundStandIn;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.PoundSource;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -24,6 +25,14 @@ class PoundClockTest extends PoundFixture {
             () -> (beginS + elapsedS.get() + setS.get()) * 1000,
             () -> Duration.ofSeconds(elapsedS.get()).toNanos());
     return started(endpoint(config().withClock(clock)));
+  }
+
+  /** Two other members, whose clocks are right and stay so. */
+  private PoundEndpoint startedInACluster() {
+    long rightMs = nowS.get() * 1000;
+    PoundEndpoint endpoint = startedWithItsClock();
+    endpoint.link().config().clock().setPeerClocks(List.of(rightMs, rightMs));
+    return endpoint;
   }
 
   private static PoundSource source(PoundEndpoint endpoint) {
@@ -129,6 +138,107 @@ class PoundClockTest extends PoundFixture {
     pound.add(0, 0, key("a"), 1);
 
     tableEquals(pound);
+  }
+
+  @Test
+  void setForward_expiredSessionsStayInTheClusterWhileOthersAreInUse() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = startedWithItsClock();
+    pound.request(0, 0, key("idle"));
+    tableEquals(pound);
+
+    isSet(endpoint, HOUR_S);
+    pound.request(0, 0, key("busy"));
+    pound.expire();
+
+    within().until(() -> source(endpoint).counters().heldMassDropped() == 1);
+    passes(60);
+    source(endpoint).tick();
+    assertThat(table.size()).isEqualTo(2);
+  }
+
+  @Test
+  void setForward_theServingPoundIsRewrittenBeforeItsSweep() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = startedInACluster();
+    pound.request(0, 0, key("a"));
+    tableEquals(pound);
+    write(endpoint);
+    long usedMs = lastAccessMs("a");
+
+    isSet(endpoint, HOUR_S);
+    within().until(() -> intake.replacements.get() == 1);
+    assertThat(endpoint.sink().isUnwritten()).isTrue();
+    assertThat(write(endpoint).applied()).isEqualTo(1);
+    assertThat(endpoint.sink().isUnwritten()).isFalse();
+    pound.expire();
+    assertThat(held(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
+
+    started(endpoint);
+    pound.request(0, 0, key("new"));
+    within().until(() -> table.size() == 2);
+    assertThat(lastAccessMs("a")).isEqualTo(usedMs);
+    assertThat(lastAccessMs("new")).as("in cluster time").isEqualTo(usedMs);
+  }
+
+  @Test
+  void setForward_whatAStandbyHasExpiredIsPutBack() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = startedInACluster();
+    endpoint.source().stop();
+    commit(endpoint, session(0, 0, 1, "a", 10));
+    write(endpoint);
+
+    isSet(endpoint, HOUR_S);
+    pound.expire();
+    assertThat(held(pound)).isEmpty();
+    assertThat(endpoint.sink().emptied()).isNotEmpty();
+    var unused = endpoint.sink().write(ROUTINE.apply(table));
+
+    pound.expire();
+    assertThat(held(pound).values()).containsExactly(session(0, 0, 1, "a", 10));
+  }
+
+  @Test
+  void aStepOfLessThanAQuarterOfTheShortestTtlRewritesNothing() throws Exception {
+    pound();
+    PoundEndpoint endpoint = startedInACluster();
+    write(endpoint);
+
+    isSet(endpoint, 15);
+    assertThat(endpoint.sink().isUnwritten()).isFalse();
+    isSet(endpoint, 2);
+    assertThat(endpoint.sink().isUnwritten()).isTrue();
+  }
+
+  @Test
+  void setBack_aDumpDoesNotMoveEarlierSessionsIntoTheFuture() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = startedInACluster();
+    pound.request(0, 0, key("a"));
+    tableEquals(pound);
+    long usedMs = lastAccessMs("a");
+
+    passes(100);
+    isSet(endpoint, -HOUR_S);
+    var dump = endpoint.link().connection().dump(true);
+
+    assertThat(endpoint.link().mirror().get(httpKey(0, 0, "a"), dump))
+        .extracting(HttpSession::lastAccessMs)
+        .isEqualTo(usedMs);
+  }
+
+  @Test
+  void aFutureTimestampFromBeforeTheDaemonStartedIsReplicatedAsThePresent() throws Exception {
+    PoundStandIn pound = pound();
+    nowS.addAndGet(HOUR_S);
+    pound.add(0, 0, key("a"), 0);
+    nowS.addAndGet(-HOUR_S);
+
+    startedWithItsClock();
+
+    within().until(() -> table.size() == 1);
+    assertThat(lastAccessMs("a")).isEqualTo(nowS.get() * 1000);
   }
 
   private long lastAccessMs(String text) {

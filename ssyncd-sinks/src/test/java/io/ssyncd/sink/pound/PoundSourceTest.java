@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -470,6 +471,23 @@ class PoundSourceTest extends PoundFixture {
     nowS.addAndGet(100);
     pound.request(0, 0, key("purged"));
     within().until(() -> table.get(httpKey(0, 0, "purged")) != null);
+  }
+
+  @Test
+  void theNextRequestOfAPurgedClientIsNotThinnedOut() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = started();
+    HttpKey purged = httpKey(0, 0, "purged");
+    pound.request(0, 0, key("purged"));
+    tableEquals(pound);
+
+    table.dropped.put(purged, nowS.get() * 1000L);
+    assertThat(intake.offer(new Mutation.Delete(purged))).isTrue();
+    assertThat(endpoint.forget(List.of(purged))).isZero();
+    nowS.addAndGet(1);
+    pound.request(0, 0, key("purged"));
+
+    within().until(() -> table.get(purged) != null);
   }
 
   @Test

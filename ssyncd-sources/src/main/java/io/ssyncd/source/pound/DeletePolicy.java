@@ -31,9 +31,27 @@ final class DeletePolicy {
   boolean take(HttpKey key, @Nullable HttpSession last) {
     HostClock clock = link.config().clock();
     boolean expired = last != null && link.farm().expired(last, clock);
+    if (!expired && predatesForwardStep(key, last, clock)) {
+      held.discard();
+      return false;
+    }
     long due = clock.steadyMillis() + (expired ? 0 : link.config().deleteHold().toMillis());
     Long backend = last == null ? null : Long.valueOf(last.backend());
     return held.add(key, backend, due) && expired;
+  }
+
+  /**
+   * Whether the clock has stepped forward since the session's last use. Pound's sweep then expires
+   * it early, and its message does not differ from that of any other deletion. Such a session stays
+   * in the cluster until {@link ExpirySweep} removes it.
+   */
+  private boolean predatesForwardStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
+    long ttlMs = link.farm().ttlMs(key);
+    if (last == null) {
+      return clock.wasSetForwardWithin(ttlMs);
+    }
+    long idleMs = clock.clusterMillis() - last.lastAccessMs();
+    return clock.wasSetForwardWithin(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
   }
 
   /** Drops what is held of this session's service if the service lost all its sessions. */

@@ -28,7 +28,7 @@ final class ExpirySweep {
     this.farm = farm;
     this.mirror = mirror;
     this.config = config;
-    this.nowMs = config.clock().millis();
+    this.nowMs = config.clock().clusterMillis();
   }
 
   /** How many only look outlived, or may, because the clock was set forward. */

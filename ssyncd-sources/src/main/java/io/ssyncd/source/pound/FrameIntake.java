@@ -15,6 +15,7 @@ final class FrameIntake {
   private final Mirror mirror;
   private final FarmFile farm;
   private final HostClock clock;
+  private final PoundTime time;
   private volatile LinkListener listener = LinkListener.NONE;
   private volatile Consumer<HttpKey> whenGone = key -> {};
   private final AtomicLong generation = new AtomicLong();
@@ -24,10 +25,11 @@ final class FrameIntake {
   private final AtomicLong traffic = new AtomicLong();
   private final AtomicLong global = new AtomicLong();
 
-  FrameIntake(Mirror mirror, FarmFile farm, HostClock clock) {
+  FrameIntake(Mirror mirror, FarmFile farm, HostClock clock, PoundTime time) {
     this.mirror = mirror;
     this.farm = farm;
     this.clock = clock;
+    this.time = time;
   }
 
   /** Who hears of what the frames mean; one at most. */
@@ -79,9 +81,9 @@ final class FrameIntake {
   void take(Frame frame, @Nullable WholeDump running) {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
-      told(add.session(), running, running != null);
+      told(time.toCluster(add.session()), running, running != null);
     } else if (frame instanceof Frame.Update update) {
-      told(update.session(), running, false);
+      told(time.toCluster(update.session()), running, false);
     } else if (frame instanceof Frame.Delete delete) {
       deleted(delete, running);
     } else {
@@ -111,22 +113,10 @@ final class FrameIntake {
       late.incrementAndGet();
       return;
     }
-    Mirrored held = mirror.put(dumping ? session : placed(session), generation.get());
+    Mirrored held = mirror.put(session, generation.get());
     if (held != null) {
       listener.told(held, dumping);
     }
-  }
-
-  /**
-   * A session that was used just now, by a clock that may have been set back: in the cluster, whose
-   * other members' clocks were not, its time goes on.
-   */
-  private HttpSession placed(HttpSession session) {
-    long behind = clock.behindMillis() / 1000 * 1000; // Pound's times are whole seconds
-    return behind == 0
-        ? session
-        : new HttpSession(
-            session.key(), session.backend(), session.address(), session.lastAccessMs() + behind);
   }
 
   private void deleted(Frame.Delete frame, @Nullable WholeDump running) {

@@ -58,7 +58,7 @@ final class HeldDeletes {
     return returned;
   }
 
-  /** How many were dropped because all of their service's sessions went. */
+  /** How many were dropped because all of their service's sessions went, or the clock stepped. */
   long massDropped() {
     return massDropped;
   }
@@ -85,6 +85,11 @@ final class HeldDeletes {
       backends.computeIfAbsent(service, s -> new TreeSet<>()).add(backend);
     }
     return true;
+  }
+
+  /** Counts a deletion that is dropped without being held. */
+  void discard() {
+    massDropped++;
   }
 
   /** Whether a deletion of that session is here, told or not. */

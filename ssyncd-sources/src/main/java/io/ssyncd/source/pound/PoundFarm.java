@@ -9,6 +9,7 @@ import io.ssyncd.source.pound.FarmConfig.Service;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,7 @@ public final class PoundFarm {
   private final String text;
   private final Instant changed;
   private final long longestTtlMs;
+  private final long shortestTtlMs;
 
   /**
    * @param names what the services of listeners are known by
@@ -49,18 +51,24 @@ public final class PoundFarm {
     this.globalBackends = List.copyOf(globalBackends);
     this.text = text;
     this.changed = changed;
-    this.longestTtlMs =
+    LongSummaryStatistics ttls =
         config.listeners().stream()
             .flatMap(listener -> listener.services().stream())
             .filter(Service::keepsSessions)
             .mapToLong(service -> service.ttl().toMillis())
-            .max()
-            .orElse(0);
+            .summaryStatistics();
+    this.longestTtlMs = Math.max(0, ttls.getMax());
+    this.shortestTtlMs = ttls.getMin();
   }
 
   /** How long a session of the farm may live unused. */
   long longestTtlMs() {
     return longestTtlMs;
+  }
+
+  /** {@link Long#MAX_VALUE} if no service keeps sessions. */
+  long shortestTtlMs() {
+    return shortestTtlMs;
   }
 
   /**

@@ -33,6 +33,7 @@ public final class PoundLink implements AutoCloseable {
   private final Executor executor;
   private final PeerOwner owner;
   private final Mirror mirror;
+  private final PoundTime time;
   private final FrameIntake frames;
   private final Thread reader;
   private final ReentrantLock sleeping = new ReentrantLock();
@@ -61,7 +62,8 @@ public final class PoundLink implements AutoCloseable {
     this.health = new LinkHealth(config);
     this.deaf = new DeafVerdict(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
-    this.frames = new FrameIntake(mirror, farm, config.clock());
+    this.time = new PoundTime(config.clock(), farm);
+    this.frames = new FrameIntake(mirror, farm, config.clock(), time);
     this.reader = new Thread(this::read, "pound-" + config.farm());
     this.reader.setDaemon(true);
   }
@@ -79,6 +81,11 @@ public final class PoundLink implements AutoCloseable {
   /** The farm's configuration. */
   public FarmFile farm() {
     return farm;
+  }
+
+  /** Translates between Pound's timestamps and cluster time. */
+  public PoundTime time() {
+    return time;
   }
 
   /** What Pound was seen to hold. */
@@ -132,10 +139,13 @@ public final class PoundLink implements AutoCloseable {
     written = process;
   }
 
-  /** Whether a process is connected, and it is not the one that was written last. */
+  /**
+   * Whether the connected process needs a full write, because it is not the one that was written
+   * last or because the clock has stepped forward since.
+   */
   public boolean isUnwritten() {
     PoundConnection now = connection;
-    return now != null && !now.peer().process().equals(written);
+    return now != null && (!now.peer().process().equals(written) || time.needsRewrite());
   }
 
   /** The process that was connected last; null if none was. */

@@ -8,6 +8,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,9 @@ public final class PoundSource implements SessionSource {
   private final Object lock = new Object();
   private final ProcessBinding binding = new ProcessBinding();
   private final Reports reports;
+
+  /** The clock error for which a rewrite was last requested. Used by the worker only. */
+  private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
   /**
    * A source that is stopped.
@@ -211,6 +215,7 @@ public final class PoundSource implements SessionSource {
    * times a second, by the worker.
    */
   public void tick() {
+    requestRewriteAfterClockStep();
     speakAsIsDueNow();
     Intake to = speaking();
     if (to == null) {
@@ -231,6 +236,31 @@ public final class PoundSource implements SessionSource {
         }
       }
     }
+  }
+
+  /** Has the leader rewrite its Pound like a restarted one, once for each step of the clock. */
+  private void requestRewriteAfterClockStep() {
+    if (!link.time().needsRewrite()) {
+      rewriteRequestedAtError = OptionalLong.empty();
+      return;
+    }
+    OptionalLong error = OptionalLong.of(link.time().errorMs());
+    Intake to = error.equals(rewriteRequestedAtError) ? null : speaking();
+    if (to == null) {
+      return;
+    }
+    rewriteRequestedAtError = error;
+    synchronized (lock) {
+      if (reports.intake() == null) {
+        return;
+      }
+      reports.replaced();
+    }
+    log.warn(
+        "http {}: this host's clock stepped forward, so Pound would expire its sessions early."
+            + " Rewriting them from the cluster.",
+        config.farm());
+    to.replaced();
   }
 
   /** All members read labels now, or it has come to be known what its Pound has read. */

@@ -275,7 +275,7 @@ final class Reports {
 
   private void put(Mirrored session) {
     HttpSession now = session.session();
-    HttpSession named = naming.session(now).orElse(null);
+    HttpSession named = naming.session(link.time().notInFuture(now)).orElse(null);
     if (named == null) {
       nameless++; // a service or backend that its file does not have
     } else if (offer(new Mutation.Put(named))) {

@@ -11,7 +11,8 @@ package io.ssyncd.source.pound;
  * @param heldBound how many may
  * @param heldOverflows deletions that found no room
  * @param heldReturned dropped because their session came back
- * @param heldMassDropped dropped because their service lost all sessions
+ * @param heldMassDropped dropped because their service lost all sessions, or the clock stepped
+ *     forward
  */
 public record SourceCounters(
     long told,

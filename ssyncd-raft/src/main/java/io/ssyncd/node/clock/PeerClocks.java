@@ -1,0 +1,60 @@
+package io.ssyncd.node.clock;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.node.HostClock;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * Passes the other members' clocks to the {@link HostClock}, which derives cluster time from them.
+ * The last estimate for an unreachable member is kept, so that the death of a member does not
+ * change cluster time. Used by the node's thread only.
+ */
+final class PeerClocks {
+  /** Pound keeps whole seconds, so a less exact estimate could shift its sessions needlessly. */
+  private static final Duration MAX_ERROR = Duration.ofMillis(500);
+
+  private final HostClock clock;
+
+  /** By member: how far its wall clock is ahead of this host's monotonic clock. */
+  private final Map<String, Long> aheadOfSteadyMs = new HashMap<>();
+
+  private long previousOwnMs;
+
+  PeerClocks(HostClock clock) {
+    this.clock = clock;
+    this.previousOwnMs = clock.millis() - clock.steadyMillis();
+  }
+
+  /**
+   * Takes the current estimates; to be called several times a second.
+   *
+   * @param members as sampled since the previous call
+   */
+  void update(List<LogMember> members, String self) {
+    OptionalLong own = clock.aheadOfSteadyMillis();
+    if (own.isEmpty()) {
+      return;
+    }
+    long ownStepMs = own.getAsLong() - previousOwnMs;
+    previousOwnMs = own.getAsLong();
+    if (Math.abs(ownStepMs) > MAX_ERROR.toMillis()) {
+      // The offsets are relative to this host's wall clock, and may be from before its step.
+      return;
+    }
+    aheadOfSteadyMs.keySet().retainAll(members.stream().map(LogMember::name).toList());
+    for (LogMember member : members) {
+      ClockOffset offset = member.clock();
+      if (!member.name().equals(self)
+          && offset != null
+          && offset.error().compareTo(MAX_ERROR) <= 0) {
+        aheadOfSteadyMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
+      }
+    }
+    clock.setPeerClocks(aheadOfSteadyMs.values());
+  }
+}
