@@ -47,7 +47,7 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   /** Starts the daemon of another distribution than that of this build. */
-  static DaemonProcess start(
+  public static DaemonProcess start(
       Distribution from,
       List<String> before,
       Path config,

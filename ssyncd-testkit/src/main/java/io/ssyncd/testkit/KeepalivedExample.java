@@ -31,6 +31,11 @@ public final class KeepalivedExample {
     example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
   }
 
+  /** The example's text, without the real-time settings if this host cannot grant them. */
+  public String text() {
+    return example;
+  }
+
   private static boolean mayRaiseLimits() {
     try (Stream<String> status = Files.lines(Path.of("/proc/self/status"))) {
       return status

@@ -1,0 +1,206 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * One balancer: a network namespace with its rules, Pound, keepalived and ssyncd. Used by one
+ * thread.
+ */
+final class Balancer implements AutoCloseable {
+  private static final long RUN_BYTES = 1L << 20;
+  private static final long DATA_BYTES = 2L << 30;
+
+  private final BalancerNetwork network;
+  private final NetworkNamespace namespace;
+  private final String name;
+  private final String address;
+  private final Path directory;
+  private final Disk runDirectory;
+  private final Disk dataDisk;
+  private final Daemon daemon;
+  private final KeepalivedProcess keepalived;
+  private final Proxy pound;
+  private boolean keepalivedRuns;
+
+  /**
+   * Prepares the balancer and starts its Pound. {@link #boot} starts the rest.
+   *
+   * @param number from 1
+   */
+  Balancer(Testbed.Setup setup, BalancerNetwork network, int number, Path clusterDirectory)
+      throws IOException, InterruptedException {
+    Host host = network.hosts().get(number - 1);
+    this.network = network;
+    this.namespace = network.namespaces().get(number - 1);
+    this.name = "lb" + number;
+    this.address = host.address();
+    this.directory = Files.createDirectories(clusterDirectory.resolve(name));
+    Files.writeString(directory.resolve("farm.nft"), Farms.nftRules(setup.distribution()));
+    Files.writeString(directory.resolve("farm.iptables"), Farms.iptablesRules());
+    this.daemon = new Daemon(setup, host, name, directory);
+    this.keepalived =
+        new KeepalivedProcess(namespace, directory.resolve("keepalived"))
+            .configure(
+                KeepalivedConfig.install(
+                    setup.distribution(), setup.gate(), number, directory, daemon.processName()));
+    Path pounds = Files.createDirectories(directory.resolve("pound"));
+    this.pound =
+        setup.realPound()
+            ? new RealProxy(namespace, pounds, Farms.pound())
+            : new SimulatedProxy(namespace, pounds, Farms.pound());
+    this.runDirectory = new Disk(directory.resolve("run"), RUN_BYTES);
+    this.dataDisk = new Disk(directory.resolve("disk"), DATA_BYTES);
+  }
+
+  String address() {
+    return address;
+  }
+
+  NetworkNamespace namespace() {
+    return namespace;
+  }
+
+  Daemon daemon() {
+    return daemon;
+  }
+
+  Proxy pound() {
+    return pound;
+  }
+
+  Path poundSocket() {
+    return directory.resolve("pound/ssync_" + Farms.NAME + ".socket");
+  }
+
+  /** The equivalent of /run/ssyncd, which holds the track file. */
+  Disk runDirectory() {
+    return runDirectory;
+  }
+
+  Disk dataDisk() {
+    return dataDisk;
+  }
+
+  /** Runs a shell script in the balancer's namespace. The first failed command ends it. */
+  void shell(String script) throws IOException, InterruptedException {
+    String unused = namespace.run("sh", "-ec", script);
+  }
+
+  /** Loads the nftables farm. An existing map keeps its elements. */
+  void loadNftRules() throws IOException, InterruptedException {
+    String unused = namespace.run("nft", "-f", directory.resolve("farm.nft").toString());
+  }
+
+  /** Loads the iptables farm. An existing xt_recent table keeps its entries. */
+  void loadIptablesRules() throws IOException, InterruptedException {
+    String unused =
+        namespace.run(
+            "iptables-legacy-restore", directory.resolve("farm.iptables").toString(), "-w");
+  }
+
+  void setForwarding(boolean on) throws IOException, InterruptedException {
+    shell("echo " + (on ? 1 : 0) + " >/proc/sys/net/ipv4/ip_forward");
+  }
+
+  void setLink(boolean up) throws IOException, InterruptedException {
+    network.connected(namespace, up);
+  }
+
+  /** Takes the link down and up three times, for the given time each. */
+  void flapLink(Duration each) throws IOException, InterruptedException {
+    for (int i = 0; i < 3; i++) {
+      if (i > 0) {
+        Thread.sleep(each.toMillis());
+      }
+      setLink(false);
+      Thread.sleep(each.toMillis());
+      setLink(true);
+    }
+  }
+
+  /** Starts Pound unless it is running. */
+  void startPound() throws IOException, InterruptedException {
+    if (pound.worker().isEmpty()) {
+      pound.restart();
+    }
+  }
+
+  /** Starts keepalived unless it is running. */
+  void startKeepalived() {
+    if (!keepalivedRuns) {
+      keepalived.start();
+      keepalivedRuns = true;
+    }
+  }
+
+  /** Ends keepalived with SIGTERM, so it releases the VIP. */
+  void stopKeepalived() {
+    if (keepalivedRuns) {
+      keepalived.stop();
+      keepalivedRuns = false;
+    }
+  }
+
+  /** Ends keepalived with SIGKILL, so the VIP stays on the interface. */
+  void killKeepalived() {
+    keepalived.close();
+    keepalivedRuns = false;
+  }
+
+  void reloadKeepalived() {
+    if (keepalivedRuns) {
+      keepalived.reload();
+    }
+  }
+
+  /** Cuts the power. Only the data disk and the configuration files survive. */
+  void powerOff() throws IOException, InterruptedException {
+    setLink(false);
+    killProcesses();
+    shell(
+        """
+        ip address flush dev eth0 to %s/32
+        nft flush ruleset
+        iptables-legacy -w -t nat -F
+        iptables-legacy -w -F
+        """
+            .formatted(Farms.VIP));
+    runDirectory.erase();
+  }
+
+  /** Loads the rules and starts every service that is not running. Does not wait for ssyncd. */
+  void boot() throws IOException, InterruptedException {
+    setLink(true);
+    setForwarding(true);
+    loadNftRules();
+    loadIptablesRules();
+    startPound();
+    startKeepalived();
+    daemon.start();
+  }
+
+  private void killProcesses() {
+    killKeepalived();
+    daemon.kill();
+    pound.close();
+  }
+
+  @Override
+  public void close() {
+    killProcesses();
+    runDirectory.close();
+    dataDisk.close();
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}

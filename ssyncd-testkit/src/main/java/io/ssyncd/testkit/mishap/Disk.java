@@ -1,0 +1,69 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.Command;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/** A tmpfs that can be filled without affecting the rest of the machine. */
+final class Disk implements AutoCloseable {
+  private static final long SLACK_BYTES = 64 * 1024;
+
+  private final Path path;
+  private final long bytes;
+
+  Disk(Path path, long bytes) throws IOException {
+    this.path = Files.createDirectories(path);
+    this.bytes = bytes;
+    Command.run(
+            List.of(
+                "mount", "-t", "tmpfs", "-o", "mode=755,size=" + bytes, "tmpfs", path.toString()))
+        .ok();
+  }
+
+  Path path() {
+    return path;
+  }
+
+  /** Leaves no free block. Shrinking the file system first saves writing its whole size. */
+  void fill() throws IOException, InterruptedException {
+    FileStore store = Files.getFileStore(path);
+    // The resize fails if the daemon has allocated more in the meantime.
+    if (!Wait.until(
+        Duration.ofSeconds(10),
+        () ->
+            resize(store.getTotalSpace() - store.getUnallocatedSpace() + SLACK_BYTES).exit()
+                == 0)) {
+      throw new IOException("The file system at " + path + " could not be shrunk.");
+    }
+    // dd ends with an error when no space is left.
+    Command.Result unused = Command.run(List.of("dd", "if=/dev/zero", "bs=4096", "of=" + filler()));
+  }
+
+  /** Undoes {@link #fill}. */
+  void free() throws IOException {
+    resize(bytes).ok();
+    Files.deleteIfExists(filler());
+  }
+
+  /** Deletes all files. */
+  void erase() {
+    Command.run(List.of("find", path.toString(), "-mindepth", "1", "-delete")).ok();
+  }
+
+  private Path filler() {
+    return path.resolve("filler");
+  }
+
+  private Command.Result resize(long size) {
+    return Command.run(List.of("mount", "-o", "remount,size=" + size, path.toString()));
+  }
+
+  @Override
+  public void close() {
+    Command.run(List.of("umount", "--lazy", path.toString())).ok();
+  }
+}

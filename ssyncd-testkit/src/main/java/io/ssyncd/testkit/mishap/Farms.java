@@ -1,0 +1,104 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.KeepalivedExample;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** The addresses and the configuration of the three farms, which all balancers share. */
+final class Farms {
+  static final String VIP = KeepalivedExample.VIP;
+
+  /** The first two bytes of all client addresses. */
+  static final String CLIENT_PREFIX = "10.9.";
+
+  static final String CLIENT_NETWORK = CLIENT_PREFIX + "0.0/16";
+  static final int BACKEND_PORT = 8080;
+  static final List<String> BACKENDS =
+      IntStream.rangeClosed(211, 214).mapToObj(host -> BalancerNetwork.PREFIX + host).toList();
+
+  /** The name of Pound's farm and of the nftables table. */
+  static final String NAME = "shop";
+
+  /** The path of the Pound service whose clients the drill tracks. */
+  static final String TRACKED_PATH = "/web/";
+
+  /** The path of the Pound service for bulk load. Its short TTL keeps the table from growing. */
+  static final String BULK_PATH = "/bulk/";
+
+  /** The paths in the order of the services in pound.cfg. */
+  static final List<String> SERVICE_PATHS = List.of(TRACKED_PATH, BULK_PATH);
+
+  static final int BULK_TTL_SECONDS = 60;
+
+  /** The lifetime of tracked sessions. It equals that in the nftables example. */
+  static final int TTL_SECONDS = 600;
+
+  /** The xt_recent tables, in the order of {@link #BACKENDS}. */
+  static final List<String> RECENT_TABLES =
+      IntStream.range(0, BACKENDS.size()).mapToObj(i -> "_l4_0x30" + i + "_sessions").toList();
+
+  private Farms() {}
+
+  static Farm pound() {
+    return pound(BACKENDS);
+  }
+
+  /** Pound's farm with other backends, or with the same backends in another order. */
+  static Farm pound(List<String> addresses) {
+    List<Farm.Backend> backends =
+        addresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
+    List<Farm.Service> services =
+        List.of(
+            service("web", TRACKED_PATH, TTL_SECONDS, backends),
+            service("bulk", BULK_PATH, BULK_TTL_SECONDS, backends));
+    return new Farm(NAME, List.of(new Farm.Listener("0.0.0.0", Kind.HTTP.port(), services)));
+  }
+
+  private static Farm.Service service(
+      String name, String path, int ttlSeconds, List<Farm.Backend> backends) {
+    return new Farm.Service(
+        name, SessionType.COOKIE, HttpMessages.COOKIE, ttlSeconds, backends, null, path);
+  }
+
+  /** The distribution's example farm, with the drill's addresses and port. */
+  static String nftRules(Distribution distribution) throws IOException {
+    return Files.readString(distribution.home().resolve("deploy/examples/nftables-farm.nft"))
+        .replace("10.0.0.100", VIP)
+        .replace("dport 80 ", "dport " + Kind.NFT.port() + " ")
+        .replace("10.1.0.11", BACKENDS.get(0))
+        .replace("10.1.0.12", BACKENDS.get(1));
+  }
+
+  /** Input for iptables-restore. A known client keeps its backend; a new one gets a random one. */
+  static String iptablesRules() {
+    StringBuilder chains = new StringBuilder(":FARM - [0:0]\n");
+    StringBuilder known = new StringBuilder();
+    StringBuilder unknown = new StringBuilder();
+    for (int i = 0; i < BACKENDS.size(); i++) {
+      String recent = "-m recent --name " + RECENT_TABLES.get(i);
+      chains.append(":BACKEND%d - [0:0]\n".formatted(i));
+      known.append(
+          "-A FARM %s --rcheck --seconds %d -j BACKEND%d\n".formatted(recent, TTL_SECONDS, i));
+      unknown.append(
+          "-A FARM -m statistic --mode random --probability %s -j BACKEND%d\n"
+              .formatted(1.0 / (BACKENDS.size() - i), i));
+      unknown.append(
+          "-A BACKEND%d -p tcp %s --set -j DNAT --to-destination %s:%d\n"
+              .formatted(i, recent, BACKENDS.get(i), BACKEND_PORT));
+    }
+    int port = Kind.RECENT.port();
+    return "*nat\n"
+        + chains
+        + "-A PREROUTING -d %s -p tcp --dport %d -j FARM\n".formatted(VIP, port)
+        + "-A POSTROUTING -p tcp -m conntrack --ctorigdstport %d -j MASQUERADE\n".formatted(port)
+        + known
+        + unknown
+        + "COMMIT\n";
+  }
+}

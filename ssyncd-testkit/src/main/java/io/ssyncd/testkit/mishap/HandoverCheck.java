@@ -1,0 +1,151 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+
+/**
+ * Measures one kind of handover under continuous new clients. No established client may move, and a
+ * new client may move only if it was first served within one second of a VIP move. A planned
+ * handover must move the VIP exactly once, and all members must exit 0 within 10 s after the former
+ * leader is back in service.
+ */
+final class HandoverCheck {
+  private static final int NEW_CLIENTS_PER_SECOND = 20;
+
+  /** New clients arrive for this long before the handover, and again after it. */
+  private static final Duration MARGIN = Duration.ofSeconds(2);
+
+  private static final Duration NEAR_VIP_MOVE = Duration.ofSeconds(1);
+  private static final Duration HEALTHY_AFTER_PLANNED = Duration.ofSeconds(10);
+  private static final Duration TAKEOVER_LIMIT = Duration.ofSeconds(30);
+
+  private final Handover handover;
+  private final List<String> vipPaths = new ArrayList<>();
+  private int establishedMoved;
+  private long newClients;
+  private int newMovedNearVipMove;
+  private int newMovedOtherwise;
+  private Duration longestInterruption = Duration.ZERO;
+  private Duration longestRecovery = Duration.ZERO;
+
+  HandoverCheck(Handover handover) {
+    this.handover = handover;
+  }
+
+  void run(Random random, Testbed testbed, Round round) throws IOException, InterruptedException {
+    List<Balancer> roles = testbed.leaderFirst();
+    Balancer leader = roles.get(0);
+    Traffic traffic = testbed.traffic();
+    traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
+    Thread.sleep(MARGIN.toMillis());
+    traffic.interruptions().reset();
+    handover.apply(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
+    if (!Wait.until(TAKEOVER_LIMIT, () -> testbed.statuses().stream().anyMatch(Status::serves))) {
+      round.fail("No leader held the VIP within " + Wait.seconds(TAKEOVER_LIMIT) + ".");
+    }
+    round.keep("after the handover", testbed.statuses());
+    long servingAt = System.nanoTime();
+    handover.undo(leader);
+    // The start of a JVM is not part of the handover. Recovery reports a daemon that never
+    // responds.
+    boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.of(leader).error() == null);
+    Optional<Duration> recovery = new Recovery(testbed).await(MishapCheck.RECOVERY_LIMIT, round);
+    TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.since(servingAt)).toNanos());
+    traffic.stopNewClients();
+    traffic
+        .requestAll()
+        .ifPresent(failure -> round.fail("Clients were not served (" + failure + ")."));
+
+    Duration interruption = traffic.interruptions().longest();
+    longestInterruption = Collections.max(List.of(longestInterruption, interruption));
+    round.note("interruption " + Wait.seconds(interruption));
+    checkRecoveryTime(recovery.orElse(MishapCheck.RECOVERY_LIMIT), round);
+    checkVipPath(leader, testbed.vip().holdersSince(round.startNanos()), round);
+    checkClients(testbed, round);
+  }
+
+  private void checkRecoveryTime(Duration time, Round round) {
+    longestRecovery = Collections.max(List.of(longestRecovery, time));
+    if (handover.planned() && time.compareTo(HEALTHY_AFTER_PLANNED) > 0) {
+      round.fail("The members needed " + Wait.seconds(time) + " to become healthy.");
+    }
+  }
+
+  private void checkVipPath(Balancer leader, List<Balancer> holders, Round round) {
+    String path = leader + holders.stream().map(each -> ">" + each).collect(Collectors.joining());
+    vipPaths.add(path);
+    round.note("VIP " + path);
+    if (handover.planned() && (holders.size() != 1 || holders.contains(leader))) {
+      round.fail("The VIP did not move directly to the new leader: " + path + ".");
+    }
+  }
+
+  private void checkClients(Testbed testbed, Round round) {
+    Traffic traffic = testbed.traffic();
+    List<Traffic.Move> established = traffic.moved(Traffic.Move::regular);
+    Map<Boolean, List<Traffic.Move>> near =
+        traffic.moved(move -> !move.regular()).stream()
+            .collect(
+                Collectors.partitioningBy(
+                    move -> testbed.vip().movedNear(move.assignedAt(), NEAR_VIP_MOVE)));
+    List<Traffic.Move> excused = near.getOrDefault(true, List.of());
+    List<Traffic.Move> others = near.getOrDefault(false, List.of());
+    establishedMoved += established.size();
+    newClients += traffic.servedNewClients();
+    newMovedNearVipMove += excused.size();
+    newMovedOtherwise += others.size();
+    round.note(
+        "moved: %s established; of %d new clients %s near a VIP move and %s others"
+            .formatted(
+                Traffic.describe(established),
+                traffic.servedNewClients(),
+                Traffic.describe(excused),
+                Traffic.describe(others)));
+    if (!established.isEmpty()) {
+      round.fail("Established clients moved: " + Traffic.describe(established) + ".");
+    }
+    if (!others.isEmpty()) {
+      round.fail(
+          "New clients moved that were not first served near a VIP move: %s, first served at %s."
+              .formatted(
+                  Traffic.describe(others),
+                  others.stream()
+                      .map(move -> Duration.ofNanos(move.assignedAt() - round.startNanos()))
+                      .sorted()
+                      .map(Wait::seconds)
+                      .distinct()
+                      .toList()));
+    }
+  }
+
+  /** The totals of all rounds. */
+  String summary() {
+    return """
+    %s, %d rounds:
+      established clients moved: %d of %d
+      new clients moved: %d first served within 1 s of a VIP move and %d others, of %d
+      longest interruption: %s
+      longest time until all members exited 0: %s
+      VIP holders: %s\
+    """
+        .formatted(
+            handover,
+            vipPaths.size(),
+            establishedMoved,
+            vipPaths.size() * Traffic.REGULAR_CLIENTS_PER_KIND * Kind.values().length,
+            newMovedNearVipMove,
+            newMovedOtherwise,
+            newClients,
+            Wait.seconds(longestInterruption),
+            Wait.seconds(longestRecovery),
+            String.join(", ", vipPaths));
+  }
+}

@@ -1,0 +1,86 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.BufferedReader;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A minimal HTTP server for the backends and the simulated Pound. It uses one thread for each
+ * connection, so a blocked request does not delay the others, and it keeps HTTP/1.1 connections
+ * open.
+ */
+final class HttpResponder implements Closeable {
+  private static final int BACKLOG = 512;
+  private static final int IDLE_MILLIS = 30_000;
+
+  /** Chooses the body of a response. */
+  interface Handler {
+    /**
+     * Returns the body, or empty for status 503.
+     *
+     * @param cookie the value of the request's only cookie, or null
+     * @param local the address that the client connected to
+     */
+    Optional<String> answer(String path, @Nullable String cookie, InetAddress local);
+  }
+
+  private final ServerSocket server;
+  private final Handler handler;
+  private final ExecutorService threads = Executors.newCachedThreadPool();
+
+  /** Listens on all addresses of the calling thread's network namespace. */
+  HttpResponder(int port, Handler handler) throws IOException {
+    this.server = new ServerSocket(port, BACKLOG);
+    this.handler = handler;
+    threads.execute(this::accept);
+  }
+
+  private void accept() {
+    try {
+      while (true) {
+        Socket connection = server.accept();
+        threads.execute(() -> serve(connection));
+      }
+    } catch (IOException e) {
+      if (!server.isClosed()) {
+        throw new UncheckedIOException(e);
+      }
+    }
+  }
+
+  private void serve(Socket connection) {
+    try (connection) {
+      connection.setSoTimeout(IDLE_MILLIS);
+      BufferedReader in = HttpMessages.reader(connection);
+      boolean keepAlive = true;
+      while (keepAlive) {
+        List<String> head = HttpMessages.readHead(in);
+        String[] request = head.get(0).split(" ", -1);
+        keepAlive = request[2].equals("HTTP/1.1");
+        String cookie =
+            HttpMessages.header(head, "Cookie")
+                .map(pair -> pair.substring(pair.indexOf('=') + 1))
+                .orElse(null);
+        Optional<String> body = handler.answer(request[1], cookie, connection.getLocalAddress());
+        connection.getOutputStream().write(HttpMessages.response(request[2], body));
+      }
+    } catch (IOException clientGone) {
+      // Clients close idle connections and abandon slow requests. They count their own failures.
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    server.close();
+    threads.shutdownNow();
+  }
+}

@@ -1,0 +1,65 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.KeepalivedExample;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Adapts a distribution's {@code vip-follows-leader.conf} to one balancer. It changes names,
+ * addresses and paths, and the values that the example's comments prescribe for each gate.
+ */
+final class KeepalivedConfig {
+  private static final Pattern SCRIPT = Pattern.compile("/etc/keepalived/([\\w-]+)");
+
+  private KeepalivedConfig() {}
+
+  /**
+   * Installs the example's check scripts and returns the text of keepalived.conf.
+   *
+   * @param number the balancer's number, from 1; lb1 has the highest priority
+   * @param home the balancer's directory; {@code run} and {@code keepalived} in it replace
+   *     /run/ssyncd and /etc/keepalived
+   * @param process the process name that replaces {@code ssyncd}
+   */
+  static String install(Distribution distribution, Gate gate, int number, Path home, String process)
+      throws IOException {
+    Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
+    String text = new KeepalivedExample(Files.readString(example)).text();
+    text = text.replaceAll("(?m)^ *#.*\n", "");
+    text = replace(text, "router_id lb1", "router_id lb" + number);
+    text =
+        replace(
+            text,
+            " priority \\d+\n",
+            " priority " + (KeepalivedExample.HIGHEST + 1 - number) + "\n");
+    text = replace(text, "10\\.0\\.0\\.100/", Farms.VIP + "/");
+    text = replace(text, "/run/ssyncd/", home.resolve("run") + "/");
+    Path scripts = Files.createDirectories(home.resolve("keepalived"));
+    for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
+      Path copy =
+          Files.copy(example.resolveSibling(script.group(1)), scripts.resolve(script.group(1)));
+      Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rwxr-xr-x"));
+      text = text.replace(script.group(), copy.toString());
+    }
+    boolean strict = gate == Gate.STRICT;
+    text = replace(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
+    return replace(
+        text,
+        "process ssyncd\n *weight -?\\d+",
+        "process " + process + "\n    weight " + (strict ? 0 : -150));
+  }
+
+  private static String replace(String text, String regex, String replacement) throws IOException {
+    Matcher matcher = Pattern.compile(regex).matcher(text);
+    if (!matcher.find()) {
+      throw new IOException("The keepalived example has no line that matches " + regex + ".");
+    }
+    return matcher.replaceAll(Matcher.quoteReplacement(replacement));
+  }
+}

@@ -1,0 +1,190 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Applies mishaps and checks the promise of {@code status}.
+ *
+ * <ol>
+ *   <li>If any member exits 0 five seconds after the mishaps, clients are served. Cutting the
+ *       leader's power then moves no established client and interrupts service for at most 3 s.
+ *   <li>Every member exits 0 within 90 s after the mishaps are undone and the advice is followed.
+ * </ol>
+ *
+ * <p>A client is established one second after it reached its backend. On a shared CI host these
+ * times prove nothing, so the check by conditions waits for each outcome instead. It counts only
+ * clients that had their backend before the mishaps.
+ */
+final class MishapCheck {
+  static final Duration ESTABLISHED_AFTER = Duration.ofSeconds(1);
+  static final Duration RECOVERY_LIMIT = Duration.ofSeconds(90);
+
+  private static final Duration DETECTION_TIME = Duration.ofSeconds(5);
+  private static final Duration MAX_INTERRUPTION = Duration.ofSeconds(3);
+  private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(15);
+
+  /** The limit of each wait in the check by conditions. Only a fault should reach it. */
+  private static final Duration CONDITION_LIMIT = Duration.ofMinutes(2);
+
+  private static final int NEW_CLIENTS_PER_SECOND = 4;
+
+  private final boolean byConditions;
+  private int failovers;
+  private int movedClients;
+  private Duration longestInterruption = Duration.ZERO;
+  private Duration longestRecovery = Duration.ZERO;
+
+  MishapCheck(boolean byConditions) {
+    this.byConditions = byConditions;
+  }
+
+  void run(Scenario scenario, Testbed testbed, Round round)
+      throws IOException, InterruptedException {
+    List<Balancer> roles = testbed.leaderFirst();
+    round.note("leader " + roles.get(0));
+    Traffic traffic = testbed.traffic();
+    traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
+    for (Scenario.Step step : scenario.steps()) {
+      step.mishap().apply().run(target(step, testbed, roles, round));
+    }
+    Thread.sleep(DETECTION_TIME.toMillis());
+    if (byConditions) {
+      // If this wait fails, the checks below decide whether exit code 0 is justified.
+      boolean unused =
+          Wait.until(
+              CONDITION_LIMIT,
+              () ->
+                  testbed.statuses().stream().noneMatch(Status::healthy)
+                      || (!scenario.lasting() && traffic.requestAll().isEmpty()));
+    }
+    Optional<Balancer> killed = checkPromise(testbed, round);
+    traffic.stopNewClients();
+
+    if (killed.isPresent()) {
+      killed.get().boot();
+    }
+    for (int i = scenario.steps().size() - 1; i >= 0; i--) {
+      Scenario.Step step = scenario.steps().get(i);
+      step.mishap().undo().run(target(step, testbed, roles, round));
+    }
+    checkRecovery(testbed, round);
+    List<Traffic.Move> moved =
+        traffic.moved(move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
+    movedClients += moved.size();
+    round.note("established clients moved in the whole round: " + Traffic.describe(moved));
+  }
+
+  private static Mishap.Target target(
+      Scenario.Step step, Testbed testbed, List<Balancer> roles, Round round) {
+    return new Mishap.Target(
+        testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::note);
+  }
+
+  /** Returns the balancer whose power was cut, if the check got that far. */
+  private Optional<Balancer> checkPromise(Testbed testbed, Round round)
+      throws IOException, InterruptedException {
+    List<CompletableFuture<Status>> responses = testbed.requestStatuses();
+    Optional<Status> healthy = firstHealthy(responses);
+    Optional<Balancer> killed = Optional.empty();
+    if (healthy.isPresent()) {
+      Optional<String> failure = testbed.traffic().requestAll();
+      if (failure.isPresent()) {
+        round.fail(
+            "%s exited 0, but clients were not served (%s)."
+                .formatted(healthy.get().balancer(), failure.get()));
+      } else {
+        killed = testbed.leader(healthy.get());
+        checkFailover(testbed, round, killed.orElseThrow());
+      }
+    }
+    List<Status> statuses = responses.stream().map(CompletableFuture::join).toList();
+    round.keep("after the mishap", statuses);
+    round.note(
+        "exit codes after the mishap "
+            + statuses.stream()
+                .map(status -> status.error() == null ? "" + status.exit() : "none")
+                .toList());
+    return killed;
+  }
+
+  /** Returns as soon as one member exits 0, so a hung member does not postpone the check. */
+  private static Optional<Status> firstHealthy(List<CompletableFuture<Status>> responses) {
+    CompletableFuture<Optional<Status>> first = new CompletableFuture<>();
+    CompletableFuture<?>[] seen =
+        responses.stream()
+            .map(
+                response ->
+                    response.thenApply(
+                        status -> status.healthy() && first.complete(Optional.of(status))))
+            .toArray(CompletableFuture<?>[]::new);
+    CompletableFuture<Void> unused =
+        CompletableFuture.allOf(seen)
+            .whenComplete((all, error) -> first.complete(Optional.empty()));
+    return first.join();
+  }
+
+  private void checkFailover(Testbed testbed, Round round, Balancer leader)
+      throws IOException, InterruptedException {
+    Traffic traffic = testbed.traffic();
+    traffic.interruptions().reset();
+    long killedAt = System.nanoTime();
+    leader.powerOff();
+    // The VIP can move more than once, so the measurement lasts until a new leader holds it.
+    boolean tookOver =
+        Wait.until(
+            byConditions ? CONDITION_LIMIT : FAILOVER_LIMIT,
+            () ->
+                testbed.statuses().stream().anyMatch(Status::serves)
+                    && traffic.requestAll().isEmpty());
+    Optional<String> failure = tookOver ? Optional.empty() : traffic.requestAll();
+    Duration interruption = traffic.interruptions().longest();
+    long establishedBy = byConditions ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
+    List<Traffic.Move> moved =
+        traffic.moved(
+            move -> move.movedAt() - killedAt > 0 && move.assignedAt() - establishedBy < 0);
+
+    failovers++;
+    longestInterruption = Collections.max(List.of(longestInterruption, interruption));
+    round.note(
+        "killed %s at %s, interruption %s%s"
+            .formatted(
+                leader,
+                Wait.seconds(Duration.ofNanos(killedAt - round.startNanos())),
+                Wait.seconds(interruption),
+                tookOver ? "" : ", no leader took over"));
+    if (failure.isPresent()) {
+      round.fail("Clients were not served after the leader was killed (" + failure.get() + ").");
+    } else if (!byConditions && interruption.compareTo(MAX_INTERRUPTION) > 0) {
+      round.fail("Killing the leader interrupted service for " + Wait.seconds(interruption) + ".");
+    }
+    if (!moved.isEmpty()) {
+      round.fail("Killing the leader moved established clients: " + Traffic.describe(moved) + ".");
+    }
+    round.keep("after the failover", testbed.statuses());
+  }
+
+  private void checkRecovery(Testbed testbed, Round round)
+      throws IOException, InterruptedException {
+    Optional<Duration> time =
+        new Recovery(testbed).await(byConditions ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
+    longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
+  }
+
+  /** The totals of all rounds. */
+  String summary() {
+    return ("The leader was killed in %d rounds, with a longest interruption of %s. The longest"
+            + " recovery took %s. Over whole rounds, including the mishaps themselves, %d"
+            + " established clients moved (%d in each round were established).")
+        .formatted(
+            failovers,
+            Wait.seconds(longestInterruption),
+            Wait.seconds(longestRecovery),
+            movedClients,
+            Traffic.REGULAR_CLIENTS_PER_KIND * Kind.values().length);
+  }
+}

@@ -1,0 +1,157 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.Command;
+import io.ssyncd.testkit.Distribution;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.PoundProcess;
+import io.ssyncd.testkit.RealPound;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+
+/** The entry point of scripts/mishap-drill, which documents the arguments and exit codes. */
+public final class MishapDrill {
+  private static final int FAILED = 1;
+  private static final int USAGE = 64;
+  private static final int UNAVAILABLE = 69;
+  private static final List<String> PROGRAMS =
+      List.of("ip", "nft", "iptables-legacy", "keepalived", "curl");
+
+  /** The rounds of one mode. */
+  private interface Plan {
+    void run(Rounds rounds) throws IOException, InterruptedException;
+  }
+
+  private MishapDrill() {}
+
+  /** Runs the drill and exits. */
+  public static void main(String[] args) throws InterruptedException {
+    int exit;
+    try {
+      exit = run(Options.parse(args));
+    } catch (IllegalArgumentException e) {
+      System.err.println("mishap-drill: " + e.getMessage());
+      exit = USAGE;
+    } catch (IOException | RuntimeException | AssertionError e) {
+      e.printStackTrace();
+      exit = FAILED;
+    }
+    System.exit(exit);
+  }
+
+  private static int run(Options options) throws IOException, InterruptedException {
+    if (options.mode() == Options.Mode.LIST) {
+      Mishaps.ALL.forEach(mishap -> System.out.println(mishap.name()));
+      return 0;
+    }
+    Plan plan =
+        switch (options.mode()) {
+          case HANDOVERS -> handovers(options);
+          case QUIET -> quiet(options);
+          default -> mishaps(options);
+        };
+    boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
+    Optional<String> obstacle = obstacle(realPound);
+    if (obstacle.isPresent()) {
+      System.err.println("mishap-drill: NOT RUN: " + obstacle.get());
+      return UNAVAILABLE;
+    }
+    Path home = options.distribution();
+    Testbed.Setup setup =
+        new Testbed.Setup(
+            home == null ? Distribution.built() : Distribution.in(home),
+            options.gate(),
+            realPound,
+            Files.createTempDirectory("ssyncd-drill"));
+    System.out.printf(
+        "mishap-drill: seed %d, gate %s, %s Pound, distribution %s, logs in %s%n",
+        options.seed(),
+        setup.gate(),
+        realPound ? "real" : "simulated",
+        setup.distribution().home(),
+        setup.directory());
+    createCertificates(setup);
+    boolean passed;
+    try (Rounds rounds = new Rounds(setup)) {
+      Runtime.getRuntime().addShutdownHook(new Thread(rounds::close, "remove-testbed"));
+      try {
+        plan.run(rounds);
+      } finally {
+        passed = rounds.summarise();
+      }
+    }
+    if (passed) {
+      Command.run(List.of("rm", "-rf", setup.directory().toString())).ok();
+    }
+    return passed ? 0 : FAILED;
+  }
+
+  private static Optional<String> obstacle(boolean realPound) {
+    if (!NetworkNamespace.allowed()) {
+      return Optional.of("Network namespaces need root.");
+    }
+    return PROGRAMS.stream()
+        .filter(program -> Command.find(program).isEmpty())
+        .map(program -> "The program " + program + " is not installed.")
+        .findFirst()
+        .or(() -> realPound ? RealPound.unavailable() : Optional.empty());
+  }
+
+  private static void createCertificates(Testbed.Setup setup) {
+    List<String> command = new ArrayList<>(List.of(setup.distribution().ssyncd().toString()));
+    command.addAll(
+        List.of("tls", "init", "--cluster", "ssyncd", "--dir", setup.certificates().toString()));
+    for (int number = 1; number <= Testbed.BALANCERS; number++) {
+      command.addAll(List.of("--member", "lb" + number));
+    }
+    Command.run(command).ok();
+  }
+
+  private static Plan mishaps(Options options) {
+    List<Scenario> scenarios = options.scenarios();
+    boolean byConditions = options.mode() == Options.Mode.CI;
+    MishapCheck check = new MishapCheck(byConditions);
+    return rounds -> {
+      for (Scenario scenario : scenarios) {
+        rounds.run(
+            scenario.toString(),
+            "%s--seed %d --only %s".formatted(byConditions ? "ci " : "", options.seed(), scenario),
+            (testbed, round) -> check.run(scenario, testbed, round));
+      }
+      System.out.println(check.summary());
+    };
+  }
+
+  private static Plan handovers(Options options) {
+    List<Handover> handovers = options.handovers();
+    Random random = new Random(options.seed());
+    return rounds -> {
+      List<String> summaries = new ArrayList<>();
+      for (Handover handover : handovers) {
+        HandoverCheck check = new HandoverCheck(handover);
+        for (int i = 0; i < options.rounds(); i++) {
+          rounds.run(
+              handover.toString(),
+              "handovers --seed %d --only %s".formatted(options.seed(), handover),
+              (testbed, round) -> check.run(random, testbed, round));
+        }
+        summaries.add(check.summary());
+      }
+      summaries.forEach(System.out::println);
+    };
+  }
+
+  private static Plan quiet(Options options) {
+    return rounds ->
+        rounds.run(
+            "quiet",
+            "quiet --minutes " + options.minutes(),
+            (testbed, round) ->
+                QuietCheck.run(Duration.ofMinutes(options.minutes()), testbed, round));
+  }
+}

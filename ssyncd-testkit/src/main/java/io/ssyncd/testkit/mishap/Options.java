@@ -1,0 +1,115 @@
+package io.ssyncd.testkit.mishap;
+
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The drill's command line. scripts/mishap-drill documents it.
+ *
+ * @param only scenarios or handovers to run instead of all
+ * @param distribution null for this build
+ */
+record Options(
+    Mode mode,
+    long seed,
+    int rounds,
+    int minutes,
+    Gate gate,
+    List<String> only,
+    @Nullable Path distribution) {
+  /** What the drill does. */
+  enum Mode {
+    MISHAPS,
+    CI,
+    HANDOVERS,
+    QUIET,
+    LIST
+  }
+
+  private static final int DEFAULT_MISHAP_ROUNDS = 50;
+  private static final int DEFAULT_HANDOVER_ROUNDS = 10;
+  private static final int DEFAULT_MINUTES = 10;
+  private static final Set<String> NAMES =
+      Set.of("--seed", "--rounds", "--minutes", "--gate", "--only", "--distribution");
+
+  /**
+   * Parses the arguments.
+   *
+   * @throws IllegalArgumentException with a message for the user
+   */
+  static Options parse(String... args) {
+    Deque<String> words = new ArrayDeque<>(List.of(args));
+    boolean hasMode = args.length > 0 && !args[0].startsWith("-");
+    Mode mode = hasMode ? constant(Mode.class, words.remove()) : Mode.MISHAPS;
+    Map<String, String> values = new HashMap<>();
+    while (!words.isEmpty()) {
+      String name = words.remove();
+      if (!NAMES.contains(name) || words.isEmpty()) {
+        throw new IllegalArgumentException(
+            "The option " + name + " is unknown or lacks its value.");
+      }
+      values.put(name, words.remove());
+    }
+    String onlyText = values.get("--only");
+    List<String> only = onlyText == null ? List.of() : List.of(onlyText.split(",", -1));
+    int defaultRounds =
+        mode == Mode.HANDOVERS
+            ? DEFAULT_HANDOVER_ROUNDS
+            : only.isEmpty() ? DEFAULT_MISHAP_ROUNDS : only.size();
+    String distribution = values.get("--distribution");
+    return new Options(
+        mode,
+        number(values, "--seed", 1 + new Random().nextInt(1_000_000)),
+        number(values, "--rounds", defaultRounds),
+        number(values, "--minutes", DEFAULT_MINUTES),
+        constant(Gate.class, values.getOrDefault("--gate", "priority")),
+        only,
+        distribution == null ? null : Path.of(distribution));
+  }
+
+  private static int number(Map<String, String> values, String name, int otherwise) {
+    String text = values.getOrDefault(name, Integer.toString(otherwise));
+    if (!text.matches("[1-9][0-9]{0,8}")) {
+      throw new IllegalArgumentException(
+          name + " needs a number from 1 to 999999999, not " + text + ".");
+    }
+    return Integer.parseInt(text);
+  }
+
+  private static <E extends Enum<E>> E constant(Class<E> type, String word) {
+    List<String> words =
+        Stream.of(type.getEnumConstants())
+            .map(each -> each.name().toLowerCase(Locale.ROOT))
+            .toList();
+    if (!words.contains(word)) {
+      throw new IllegalArgumentException("Expected one of " + words + ", not " + word + ".");
+    }
+    return type.getEnumConstants()[words.indexOf(word)];
+  }
+
+  /** The rounds of the modes that apply mishaps. They depend only on the options. */
+  List<Scenario> scenarios() {
+    Random random = new Random(seed);
+    return only.isEmpty()
+        ? Scenario.random(random, rounds)
+        : IntStream.range(0, rounds)
+            .mapToObj(i -> Scenario.parse(only.get(i % only.size()), random))
+            .toList();
+  }
+
+  List<Handover> handovers() {
+    return only.isEmpty()
+        ? List.of(Handover.values())
+        : only.stream().map(word -> constant(Handover.class, word)).toList();
+  }
+}

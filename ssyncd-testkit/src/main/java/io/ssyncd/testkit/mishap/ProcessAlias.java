@@ -1,0 +1,57 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.Command;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Gives keepalived a process name that identifies one daemon. The example tracks the name {@code
+ * ssyncd}, which all daemons on this machine share. The alias is an idle process with a unique name
+ * that exists exactly while its daemon has that name. The daemon takes the name only after it has
+ * replaced a stale track file, so tracking its command line would not be equivalent.
+ */
+final class ProcessAlias {
+  private static final long POLL_MILLIS = 10;
+  private static final AtomicInteger NUMBERS = new AtomicInteger();
+
+  /** At most 15 characters, which is the kernel's limit. */
+  private final String name = "d" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
+
+  private final Path program;
+
+  ProcessAlias(Path directory) throws IOException {
+    program = Files.createSymbolicLink(directory.resolve(name), Command.find("cat").orElseThrow());
+  }
+
+  String name() {
+    return name;
+  }
+
+  /** Follows a daemon in the background until it exits. */
+  void follow(ProcessHandle daemon) {
+    Thread thread = new Thread(() -> mirror(daemon), "alias-" + name);
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private void mirror(ProcessHandle daemon) {
+    Path comm = Path.of("/proc", Long.toString(daemon.pid()), "comm");
+    try {
+      while (!Files.readString(comm).strip().equals("ssyncd")) {
+        Thread.sleep(POLL_MILLIS);
+      }
+      Process alias = new ProcessBuilder(program.toString()).start();
+      daemon.onExit().join();
+      alias.destroyForcibly();
+    } catch (IOException e) {
+      if (daemon.isAlive()) {
+        throw new UncheckedIOException(e);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,82 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+
+/**
+ * Checks for false alarms: every member must exit 0 at every poll while Pound gets 1,000 new
+ * sessions a second. The sessions have a TTL of 60 s and Pound deletes expired ones once a minute.
+ * The cluster therefore holds at most about 120,000, far below the default {@code
+ * http.max-sessions}.
+ */
+final class QuietCheck {
+  private static final int SESSIONS_PER_SECOND = 1000;
+
+  /** A run with less than this share of the intended load proves nothing. */
+  private static final double MIN_SHARE_OF_LOAD = 0.98;
+
+  private static final long POLL_MILLIS = 500;
+
+  private QuietCheck() {}
+
+  static void run(Duration duration, Testbed testbed, Round round)
+      throws IOException, InterruptedException {
+    FutureTask<BulkSessions.Result> load =
+        new FutureTask<>(
+            () -> BulkSessions.create(testbed.clientHost(), SESSIONS_PER_SECOND, duration));
+    new Thread(load, "bulk-sessions").start();
+    int polls = 0;
+    int alarms = 0;
+    int mostSessions = 0;
+    Map<String, Integer> causes = new TreeMap<>();
+    while (!load.isDone()) {
+      for (Status status : testbed.statuses()) {
+        polls++;
+        mostSessions =
+            Math.max(
+                mostSessions, status.json().path("sessions").path("http").path(Farms.NAME).asInt());
+        if (!status.healthy()) {
+          alarms++;
+          causes.merge(
+              status.error() == null ? status.warningCodes().toString() : "no status",
+              1,
+              Integer::sum);
+          System.out.println(
+              "After " + Wait.seconds(Wait.since(round.startNanos())) + ", " + status.describe());
+        }
+      }
+      Thread.sleep(POLL_MILLIS);
+    }
+    BulkSessions.Result result = result(load);
+    round.note(
+        "%d new sessions with a TTL of %d s, %d failed requests, at most %d sessions at once"
+            .formatted(result.created(), Farms.BULK_TTL_SECONDS, result.failed(), mostSessions));
+    round.note("%d of %d polls did not exit 0".formatted(alarms, polls));
+    round.note(
+        "established clients moved: "
+            + Traffic.describe(testbed.traffic().moved(Traffic.Move::regular)));
+    if (alarms > 0) {
+      round.fail("%d of %d polls did not exit 0: %s.".formatted(alarms, polls, causes));
+    }
+    if (result.created() < MIN_SHARE_OF_LOAD * SESSIONS_PER_SECOND * duration.toSeconds()) {
+      round.fail(
+          "The load reached only "
+              + result.created() / duration.toSeconds()
+              + " sessions a second.");
+    }
+  }
+
+  private static BulkSessions.Result result(Future<BulkSessions.Result> load)
+      throws IOException, InterruptedException {
+    try {
+      return load.get();
+    } catch (ExecutionException e) {
+      throw new IOException("The load generator failed.", e);
+    }
+  }
+}

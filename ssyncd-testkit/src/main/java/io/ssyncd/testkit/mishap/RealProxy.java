@@ -1,0 +1,52 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.RealPound;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** The real Pound that {@code SSYNCD_POUND} names, in a balancer's network namespace. */
+final class RealProxy implements Proxy {
+  private final NetworkNamespace namespace;
+  private final RealPound pound;
+
+  /** Starts it. */
+  RealProxy(NetworkNamespace namespace, Path directory, Farm farm)
+      throws IOException, InterruptedException {
+    this.namespace = namespace;
+    this.pound = namespace.call(() -> RealPound.start(directory, farm));
+  }
+
+  @Override
+  public void configure(Farm farm) throws IOException {
+    pound.configure(farm);
+  }
+
+  @Override
+  public void restart() throws IOException, InterruptedException {
+    close();
+    Void unused =
+        namespace.call(
+            () -> {
+              pound.startAgain();
+              return null;
+            });
+  }
+
+  @Override
+  public void killWorker() throws IOException {
+    pound.restart();
+  }
+
+  @Override
+  public Optional<ProcessHandle> worker() {
+    return pound.alive() ? ProcessHandle.of(pound.pid()) : Optional.empty();
+  }
+
+  @Override
+  public void close() {
+    pound.close();
+  }
+}

@@ -1,0 +1,81 @@
+package io.ssyncd.testkit.mishap;
+
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Collects and prints the outcome of one round. */
+final class Round {
+  private final String title;
+  private final long startNanos = System.nanoTime();
+  private final LocalTime startTime = now();
+  private final List<String> notes = new ArrayList<>();
+  private final List<String> failures = new ArrayList<>();
+  private final List<String> evidence = new ArrayList<>();
+  private boolean needsRebuild;
+
+  Round(String title) {
+    this.title = title;
+  }
+
+  private static LocalTime now() {
+    return LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS);
+  }
+
+  long startNanos() {
+    return startNanos;
+  }
+
+  /** Adds a fact to the round's line. */
+  void note(String text) {
+    notes.add(text);
+  }
+
+  /** Keeps the members' statuses, which are printed only if the round fails. */
+  void keep(String when, List<Status> statuses) {
+    evidence.add("Status " + when + ":\n" + Testbed.describe(statuses).indent(2).stripTrailing());
+  }
+
+  void fail(String text) {
+    failures.add(text);
+    evidence.add("At " + now() + ": " + text);
+  }
+
+  /** Fails the round and marks the cluster as unusable for the next one. */
+  void abandon(String text) {
+    fail(text);
+    needsRebuild = true;
+  }
+
+  boolean failed() {
+    return !failures.isEmpty();
+  }
+
+  boolean needsRebuild() {
+    return needsRebuild;
+  }
+
+  /** The title and the failures, for the summary. */
+  String summary() {
+    return title + ": " + String.join(" ", failures);
+  }
+
+  /** Prints one line, and for a failed round the evidence and the given hint. */
+  void print(Testbed testbed, String hint) {
+    System.out.printf(
+        "%s %s %s (%s): %s%n",
+        startTime,
+        failed() ? "FAILED" : "passed",
+        title,
+        Wait.seconds(Wait.since(startNanos)),
+        String.join("; ", notes));
+    if (failed()) {
+      evidence.add("VIP: " + testbed.vip().describeSince(startNanos));
+      evidence.add("Logs: " + testbed.directory());
+      evidence.add(hint);
+      System.out.print(String.join("\n", evidence).indent(4));
+    }
+  }
+}

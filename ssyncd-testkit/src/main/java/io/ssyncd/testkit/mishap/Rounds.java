@@ -1,0 +1,79 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Runs rounds on one testbed, and replaces the testbed when a round leaves it unusable. */
+final class Rounds implements AutoCloseable {
+  /** The work of one round. It starts with a healthy cluster and should leave one. */
+  interface Body {
+    void run(Testbed testbed, Round round) throws IOException, InterruptedException;
+  }
+
+  private final Testbed.Setup setup;
+  private final List<String> failures = new ArrayList<>();
+  private volatile @Nullable Testbed current;
+  private int testbeds;
+  private int count;
+
+  Rounds(Testbed.Setup setup) {
+    this.setup = setup;
+  }
+
+  /**
+   * Runs and prints one round.
+   *
+   * @param replay the arguments of the drill that repeat this round
+   * @throws IOException if a new cluster does not become healthy
+   */
+  void run(String title, String replay, Body body) throws IOException, InterruptedException {
+    Testbed testbed = testbed();
+    Round round = new Round("round " + ++count + " " + title);
+    try {
+      body.run(testbed, round);
+      if (!round.needsRebuild()) {
+        testbed.dismissNewClients();
+      }
+    } catch (IOException | RuntimeException | AssertionError e) {
+      round.keep("after the error", testbed.statuses());
+      round.abandon("The round could not be completed: " + e);
+    }
+    round.print(testbed, "Replay: scripts/mishap-drill " + replay + " --gate " + setup.gate());
+    if (round.failed()) {
+      failures.add(round.summary());
+    }
+    if (round.needsRebuild()) {
+      close();
+    }
+  }
+
+  private Testbed testbed() throws IOException, InterruptedException {
+    Testbed testbed = current;
+    if (testbed == null) {
+      testbed = Testbed.create(setup, setup.directory().resolve("cluster" + ++testbeds));
+      current = testbed;
+      testbed.start();
+      testbed.dismissNewClients();
+    }
+    return testbed;
+  }
+
+  /** Prints the failed rounds and the total. Returns whether all rounds passed. */
+  boolean summarise() {
+    failures.forEach(failure -> System.out.println("FAILED " + failure));
+    System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);
+    return failures.isEmpty();
+  }
+
+  /** Removes the current testbed. A shutdown hook may call this. */
+  @Override
+  public void close() {
+    Testbed testbed = current;
+    if (testbed != null) {
+      testbed.close();
+      current = null;
+    }
+  }
+}

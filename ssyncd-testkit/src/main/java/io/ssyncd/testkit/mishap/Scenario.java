@@ -1,0 +1,81 @@
+package io.ssyncd.testkit.mishap;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.Collectors;
+
+/**
+ * The mishaps of one round, in order. Its text form, such as {@code
+ * pound-killed@standby1+reboot@leader}, replays the round.
+ */
+record Scenario(List<Step> steps) {
+  /** Roles at the start of the round, in the order of {@link Testbed#leaderFirst}. */
+  private static final List<String> ROLES = List.of("leader", "standby1", "standby2");
+
+  private static final double SHARE_OF_PAIRS = 0.4;
+
+  /**
+   * One mishap on one balancer.
+   *
+   * @param role an index into {@link Testbed#leaderFirst}
+   */
+  record Step(Mishap mishap, int role) {
+    @Override
+    public String toString() {
+      return mishap.name() + "@" + ROLES.get(role);
+    }
+  }
+
+  /**
+   * Draws random rounds. Every kind of mishap occurs once before any kind starts a second round.
+   */
+  static List<Scenario> random(Random random, int rounds) {
+    List<Scenario> scenarios = new ArrayList<>();
+    List<Mishap> deck = new ArrayList<>();
+    while (scenarios.size() < rounds) {
+      if (deck.isEmpty()) {
+        deck.addAll(Mishaps.ALL);
+        Collections.shuffle(deck, random);
+      }
+      Step first = new Step(deck.remove(0), randomRole(random));
+      Step second =
+          new Step(Mishaps.ALL.get(random.nextInt(Mishaps.ALL.size())), randomRole(random));
+      // Emptying two of three data directories would exceed what Raft tolerates.
+      boolean pair =
+          random.nextDouble() < SHARE_OF_PAIRS && !second.mishap().equals(first.mishap());
+      scenarios.add(new Scenario(pair ? List.of(first, second) : List.of(first)));
+    }
+    return scenarios;
+  }
+
+  /** Parses the text form. A mishap without a role gets a random one. */
+  static Scenario parse(String text, Random random) {
+    List<Step> steps = new ArrayList<>();
+    for (String step : text.split("\\+", -1)) {
+      String[] parts = step.split("@", 2);
+      int role = parts.length == 1 ? randomRole(random) : ROLES.indexOf(parts[1]);
+      if (role < 0) {
+        throw new IllegalArgumentException(
+            "The role in " + step + " must be one of " + ROLES + ".");
+      }
+      steps.add(new Step(Mishaps.named(parts[0]), role));
+    }
+    return new Scenario(steps);
+  }
+
+  /** Half of all mishaps affect the leader. */
+  private static int randomRole(Random random) {
+    return random.nextBoolean() ? 0 : 1 + random.nextInt(2);
+  }
+
+  boolean lasting() {
+    return steps.stream().anyMatch(step -> step.mishap().lasting());
+  }
+
+  @Override
+  public String toString() {
+    return steps.stream().map(Step::toString).collect(Collectors.joining("+"));
+  }
+}

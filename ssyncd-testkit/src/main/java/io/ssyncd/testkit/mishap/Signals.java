@@ -1,0 +1,24 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.Command;
+import java.util.List;
+
+/** The signals that {@link ProcessHandle} cannot send. A process that has exited is ignored. */
+final class Signals {
+  private Signals() {}
+
+  static void suspend(ProcessHandle process) {
+    send("-STOP", process);
+  }
+
+  static void resume(ProcessHandle process) {
+    send("-CONT", process);
+  }
+
+  private static void send(String signal, ProcessHandle process) {
+    Command.Result result = Command.run(List.of("kill", signal, Long.toString(process.pid())));
+    if (process.isAlive()) {
+      result.ok();
+    }
+  }
+}

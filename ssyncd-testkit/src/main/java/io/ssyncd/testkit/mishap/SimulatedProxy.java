@@ -1,0 +1,145 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.PoundCfgException;
+import io.ssyncd.pound.standin.PoundCfgReader;
+import io.ssyncd.pound.standin.PoundCfgWriter;
+import io.ssyncd.pound.standin.PoundStandIn;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The Pound simulator with an HTTP listener, as one process in a balancer's network namespace.
+ * Signals therefore affect the listener and the session socket together, as in the real Pound. The
+ * listener answers in the name of the chosen backend and does not contact it.
+ */
+final class SimulatedProxy implements Proxy {
+  private static final String READY = "ready";
+
+  private final NetworkNamespace namespace;
+  private final Path config;
+  private @Nullable Process process;
+
+  /** Starts it. */
+  SimulatedProxy(NetworkNamespace namespace, Path directory, Farm farm) throws IOException {
+    this.namespace = namespace;
+    this.config = directory.resolve(farm.name() + ".cfg");
+    configure(farm);
+    restart();
+  }
+
+  @Override
+  public void configure(Farm farm) throws IOException {
+    Files.writeString(config, PoundCfgWriter.write(farm));
+  }
+
+  @Override
+  public void restart() throws IOException {
+    close();
+    Path log = config.resolveSibling("pound.log");
+    List<String> command = new ArrayList<>(List.of("ip", "netns", "exec", namespace.name()));
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
+    command.addAll(List.of("-XX:-UsePerfData", "-cp", classPath()));
+    command.addAll(List.of(Listener.class.getName(), config.toString()));
+    process =
+        new ProcessBuilder(command)
+            .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
+            .start();
+    if (!READY.equals(process.inputReader(StandardCharsets.US_ASCII).readLine())) {
+      throw new IOException("The simulated Pound did not start. See " + log + ".");
+    }
+  }
+
+  private static String classPath() throws IOException {
+    List<String> entries = new ArrayList<>();
+    for (Class<?> type : List.of(Listener.class, PoundStandIn.class)) {
+      try {
+        entries.add(
+            Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString());
+      } catch (URISyntaxException e) {
+        throw new IOException(e);
+      }
+    }
+    return String.join(":", entries);
+  }
+
+  @Override
+  public void killWorker() throws IOException {
+    restart();
+  }
+
+  @Override
+  public Optional<ProcessHandle> worker() {
+    return Optional.ofNullable(process).filter(Process::isAlive).map(Process::toHandle);
+  }
+
+  @Override
+  public void close() {
+    if (process != null) {
+      process.destroyForcibly().onExit().join();
+    }
+  }
+
+  /** The process. It ends when its standard input closes, so it cannot outlive the drill. */
+  static final class Listener {
+    private Listener() {}
+
+    /** Takes the path of pound.cfg. */
+    public static void main(String[] args) throws IOException, PoundCfgException {
+      Path config = Path.of(args[0]);
+      Farm farm = PoundCfgReader.read(config);
+      PoundStandIn.Options usual = PoundStandIn.Options.DEFAULT;
+      // With equal seeds, two Pounds could give a lost session its old backend and hide the loss.
+      long seed = ProcessHandle.current().pid();
+      PoundStandIn pound =
+          PoundStandIn.start(
+              farm,
+              Objects.requireNonNull(config.getParent()),
+              new PoundStandIn.Options(usual.sweep(), usual.clock(), seed, true));
+      CompletableFuture<Void> unused = pound.death().thenAccept(Listener::die);
+      HttpResponder listener =
+          new HttpResponder(
+              Kind.HTTP.port(), (path, cookie, local) -> backend(pound, path, cookie));
+      System.out.println(READY);
+      System.in.transferTo(OutputStream.nullOutputStream());
+      listener.close();
+      System.exit(0);
+    }
+
+    private static void die(String reason) {
+      System.err.println("The simulated Pound died: " + reason);
+      Runtime.getRuntime().halt(1);
+    }
+
+    private static Optional<String> backend(
+        PoundStandIn pound, String path, @Nullable String cookie) {
+      int service = Farms.SERVICE_PATHS.indexOf(path);
+      if (cookie == null || service < 0) {
+        return Optional.empty();
+      }
+      int backend = pound.request(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
+      return Optional.of(
+          pound
+              .farm()
+              .listeners()
+              .get(0)
+              .services()
+              .get(service)
+              .backends()
+              .get(backend)
+              .content());
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package io.ssyncd.testkit.mishap;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.testkit.ControlCall;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member's response to {@code status}.
+ *
+ * @param exit the exit code, or {@link #NO_RESPONSE}
+ * @param json the status document; missing without a response
+ * @param error why there is no document, or null
+ */
+record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error) {
+  static final int NO_RESPONSE = -1;
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  static Status of(Balancer balancer) {
+    try {
+      ControlCall.Reply reply =
+          ControlCall.ask(balancer.daemon().socket(), ControlCall.request("status"), TIMEOUT);
+      return new Status(balancer, reply.exit(), reply.result(), reply.error());
+    } catch (IOException e) {
+      return new Status(balancer, NO_RESPONSE, MissingNode.getInstance(), e.getMessage());
+    }
+  }
+
+  boolean healthy() {
+    return exit == 0;
+  }
+
+  /** The name of the leader that this member knows; empty if it knows none. */
+  String leader() {
+    return json.path("leader").asText("");
+  }
+
+  /** Whether this member leads, holds the VIP and replicates its sessions. */
+  boolean serves() {
+    return json.path("state").asText().equals("INGESTING")
+        && json.path("keepalived").path("vip").asText().equals("here");
+  }
+
+  Set<String> warningCodes() {
+    Set<String> codes = new TreeSet<>();
+    json.path("warnings").forEach(warning -> codes.add(warning.path("code").asText()));
+    return codes;
+  }
+
+  /** The member's state on one line, followed by one line for each warning. */
+  String describe() {
+    if (error != null) {
+      return balancer + ": no status (" + error + ")";
+    }
+    StringBuilder text =
+        new StringBuilder(
+            "%s: exit %d, %s, %s, VIP %s, track file %s"
+                .formatted(
+                    balancer,
+                    exit,
+                    json.path("role").asText(),
+                    json.path("state").asText(),
+                    json.path("keepalived").path("vip").asText(),
+                    json.path("keepalived").path("track").asText()));
+    for (JsonNode warning : json.path("warnings")) {
+      text.append("\n  " + warning.path("code").asText() + ": " + warning.path("text").asText());
+    }
+    return text.toString();
+  }
+}

@@ -1,0 +1,268 @@
+package io.ssyncd.testkit.mishap;
+
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Clients that reach all three farms through the VIP, with one connection for each request. Regular
+ * clients send requests throughout. New clients send one request, and more only in {@link
+ * #requestAll}. Times are readings of {@link System#nanoTime}.
+ *
+ * <p>A thread inherits the network namespace of its creator. Only threads inside the client
+ * namespace may therefore submit work to the pool.
+ */
+final class Traffic implements AutoCloseable {
+  static final int REGULAR_CLIENTS_PER_KIND = 30;
+
+  /** The time between two requests of regular clients of one kind. */
+  private static final long PROBE_MILLIS = 100;
+
+  private static final int CONNECT_TIMEOUT_MILLIS = 900;
+  private static final int READ_TIMEOUT_MILLIS = 2000;
+  private static final int PARALLEL_REQUESTS = 6;
+
+  /** Keeps each xt_recent table well below the kernel's default limit of 100 entries. */
+  private static final int MAX_NEW_RECENT_CLIENTS = 180;
+
+  private static final int NEW_RECENT_CLIENTS_PER_SECOND = 5;
+
+  /**
+   * A response from another backend than the client's previous one.
+   *
+   * @param assignedAt when the client first reached the previous backend
+   */
+  record Move(Kind kind, String client, boolean regular, long assignedAt, long movedAt) {}
+
+  private static final class Client {
+    final Kind kind;
+    final String address;
+    final boolean regular;
+
+    /** Held during a request, so that responses are recorded in order. Guards the fields below. */
+    final ReentrantLock lock = new ReentrantLock();
+
+    volatile @Nullable String backend;
+    long assignedAt;
+
+    Client(Kind kind, String address, boolean regular) {
+      this.kind = kind;
+      this.address = address;
+      this.regular = regular;
+    }
+  }
+
+  private final NetworkNamespace host;
+  private final ExecutorService requests = Executors.newCachedThreadPool();
+  private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+  private final AtomicInteger addresses = new AtomicInteger();
+  private final List<Client> regularClients = new ArrayList<>();
+  private final Queue<Client> newClients = new ConcurrentLinkedQueue<>();
+  private final Queue<Move> moves = new ConcurrentLinkedQueue<>();
+  private final List<ScheduledFuture<?>> arrivals = new ArrayList<>();
+  private final Interruptions interruptions = new Interruptions();
+
+  Traffic(NetworkNamespace host) {
+    this.host = host;
+    for (Kind kind : Kind.values()) {
+      for (int i = 0; i < REGULAR_CLIENTS_PER_KIND; i++) {
+        regularClients.add(new Client(kind, nextAddress(), true));
+      }
+    }
+  }
+
+  private String nextAddress() {
+    int number = addresses.getAndIncrement();
+    return Farms.CLIENT_PREFIX + (number / 250) + "." + (1 + number % 250);
+  }
+
+  /** Starts the continuous requests of the regular clients. */
+  void start() throws IOException, InterruptedException {
+    for (Kind kind : Kind.values()) {
+      List<Client> clients = regularClients.stream().filter(each -> each.kind == kind).toList();
+      Deque<Client> turns = new ArrayDeque<>();
+      ScheduledFuture<?> unused =
+          repeat(
+              PROBE_MILLIS,
+              () -> {
+                if (turns.isEmpty()) {
+                  turns.addAll(shuffled(clients));
+                }
+                Client client = turns.remove();
+                if (!client.lock.isLocked()) {
+                  requestInBackground(client);
+                }
+              });
+    }
+  }
+
+  /** In a fixed order, round-robin balancing could give every lost client its old backend. */
+  private static List<Client> shuffled(List<Client> clients) {
+    List<Client> copy = new ArrayList<>(clients);
+    Collections.shuffle(copy);
+    return copy;
+  }
+
+  private ScheduledFuture<?> repeat(long millis, Runnable task)
+      throws IOException, InterruptedException {
+    return host.call(() -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
+  }
+
+  /** Starts new clients at this rate for each kind. xt_recent gets fewer, because of its limit. */
+  void startNewClients(int perSecond) throws IOException, InterruptedException {
+    for (Kind kind : Kind.values()) {
+      boolean limited = kind == Kind.RECENT;
+      int rate = limited ? Math.min(perSecond, NEW_RECENT_CLIENTS_PER_SECOND) : perSecond;
+      AtomicInteger count = new AtomicInteger();
+      arrivals.add(
+          repeat(
+              1000 / rate,
+              () -> {
+                if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
+                  Client client = new Client(kind, nextAddress(), false);
+                  newClients.add(client);
+                  requestInBackground(client);
+                }
+              }));
+    }
+  }
+
+  void stopNewClients() {
+    arrivals.forEach(arrival -> arrival.cancel(false));
+    arrivals.clear();
+  }
+
+  /** The number of new clients that have reached a backend. */
+  long servedNewClients() {
+    return newClients.stream().filter(client -> client.backend != null).count();
+  }
+
+  /** Forgets the new clients and all moves, and returns the addresses of those clients. */
+  Set<String> dismissNewClients() {
+    stopNewClients();
+    Set<String> dismissed =
+        newClients.stream().map(each -> each.address).collect(Collectors.toSet());
+    newClients.clear();
+    moves.clear();
+    return dismissed;
+  }
+
+  /**
+   * Sends a request for every regular client and every new client that has a backend. Each client
+   * retries once.
+   *
+   * @return the first client's failure; empty if all clients were served
+   */
+  Optional<String> requestAll() throws IOException, InterruptedException {
+    List<Client> clients = new ArrayList<>(regularClients);
+    newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
+    Queue<Client> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
+    Callable<Optional<String>> worker = () -> requestPending(pending);
+    return host.call(
+        () -> {
+          for (Future<Optional<String>> result :
+              requests.invokeAll(Collections.nCopies(PARALLEL_REQUESTS, worker))) {
+            if (result.get().isPresent()) {
+              return result.get();
+            }
+          }
+          return Optional.empty();
+        });
+  }
+
+  private Optional<String> requestPending(Queue<Client> pending) {
+    for (Client client = pending.poll(); client != null; client = pending.poll()) {
+      Optional<String> failure = request(client).isPresent() ? request(client) : Optional.empty();
+      if (failure.isPresent()) {
+        pending.clear();
+        return failure;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** A failure needs no handling here, because it appears as a gap in {@link #interruptions}. */
+  private void requestInBackground(Client client) {
+    requests.execute(() -> request(client));
+  }
+
+  /** Returns the failure; empty if the client was served. */
+  private Optional<String> request(Client client) {
+    client.lock.lock();
+    try (Socket socket = new Socket()) {
+      socket.setSoTimeout(READ_TIMEOUT_MILLIS);
+      socket.bind(new InetSocketAddress(client.address, 0));
+      socket.connect(new InetSocketAddress(Farms.VIP, client.kind.port()), CONNECT_TIMEOUT_MILLIS);
+      socket
+          .getOutputStream()
+          .write(HttpMessages.request(Farms.TRACKED_PATH, client.address, false));
+      record(client, HttpMessages.readBody(HttpMessages.reader(socket)));
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(client.kind + ": " + e.getMessage());
+    } finally {
+      client.lock.unlock();
+    }
+  }
+
+  private void record(Client client, String backend) {
+    long now = System.nanoTime();
+    interruptions.served(client.kind);
+    if (!backend.equals(client.backend)) {
+      if (client.backend != null) {
+        moves.add(new Move(client.kind, client.address, client.regular, client.assignedAt, now));
+      }
+      client.backend = backend;
+      client.assignedAt = now;
+    }
+  }
+
+  Interruptions interruptions() {
+    return interruptions;
+  }
+
+  /** The first matching move of each client since the last {@link #dismissNewClients}. */
+  List<Move> moved(Predicate<Move> filter) {
+    Set<String> seen = new HashSet<>();
+    return moves.stream().filter(filter).filter(move -> seen.add(move.client())).toList();
+  }
+
+  /** A count with its kinds, such as {@code 17 {http=12, nft=5}}. */
+  static String describe(List<Move> moves) {
+    Map<Kind, Long> byKind =
+        moves.stream()
+            .collect(Collectors.groupingBy(Move::kind, TreeMap::new, Collectors.counting()));
+    return moves.isEmpty() ? "0" : moves.size() + " " + byKind;
+  }
+
+  @Override
+  public void close() {
+    timer.shutdownNow();
+    requests.shutdownNow();
+  }
+}

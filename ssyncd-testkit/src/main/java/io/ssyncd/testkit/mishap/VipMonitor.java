@@ -1,0 +1,75 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** Records when the kernel of each balancer gains or loses the VIP. Thread-safe. */
+final class VipMonitor implements AutoCloseable {
+  /** A change, timed by {@link System#nanoTime}. */
+  private record Change(long nanos, Balancer balancer, boolean gained) {}
+
+  private final List<Change> changes = new CopyOnWriteArrayList<>();
+  private final List<Process> monitors = new ArrayList<>();
+
+  VipMonitor(List<Balancer> balancers) throws IOException {
+    for (Balancer balancer : balancers) {
+      Process monitor =
+          new ProcessBuilder("ip", "-n", balancer.namespace().name(), "-o", "monitor", "address")
+              .redirectErrorStream(true)
+              .start();
+      monitors.add(monitor);
+      Thread reader = new Thread(() -> read(balancer, monitor), "vip-" + balancer);
+      reader.setDaemon(true);
+      reader.start();
+    }
+  }
+
+  private void read(Balancer balancer, Process monitor) {
+    monitor
+        .inputReader(StandardCharsets.US_ASCII)
+        .lines()
+        .filter(line -> line.contains(" " + Farms.VIP + "/"))
+        .forEach(
+            line ->
+                changes.add(new Change(System.nanoTime(), balancer, !line.startsWith("Deleted"))));
+  }
+
+  /** The balancers that gained the VIP after the given time, in order. */
+  List<Balancer> holdersSince(long nanos) {
+    return changes.stream()
+        .filter(change -> change.gained() && change.nanos() - nanos > 0)
+        .map(Change::balancer)
+        .toList();
+  }
+
+  /** Whether a balancer gained or lost the VIP within the margin before or after the given time. */
+  boolean movedNear(long nanos, Duration margin) {
+    return changes.stream()
+        .anyMatch(change -> Math.abs(change.nanos() - nanos) <= margin.toNanos());
+  }
+
+  /** The changes after the given time, such as {@code -lb1 at 0.1 s, +lb2 at 0.7 s}. */
+  String describeSince(long nanos) {
+    List<String> parts =
+        changes.stream()
+            .filter(change -> change.nanos() - nanos > 0)
+            .map(
+                change ->
+                    (change.gained() ? "+" : "-")
+                        + change.balancer()
+                        + " at "
+                        + Wait.seconds(Duration.ofNanos(change.nanos() - nanos)))
+            .toList();
+    return parts.isEmpty() ? "unchanged" : String.join(", ", parts);
+  }
+
+  @Override
+  public void close() {
+    // Process.destroy would also close the stream under its reader.
+    monitors.forEach(monitor -> monitor.toHandle().destroyForcibly());
+  }
+}

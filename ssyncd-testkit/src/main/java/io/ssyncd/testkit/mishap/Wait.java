@@ -1,0 +1,39 @@
+package io.ssyncd.testkit.mishap;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Locale;
+
+/** Polls a condition. A timeout is a result here, because the drill reports it and continues. */
+final class Wait {
+  private static final long POLL_MILLIS = 200;
+
+  private Wait() {}
+
+  /** A condition that may need I/O. */
+  interface Condition {
+    boolean holds() throws IOException, InterruptedException;
+  }
+
+  /** Returns whether the condition held before the limit. */
+  static boolean until(Duration limit, Condition condition)
+      throws IOException, InterruptedException {
+    long start = System.nanoTime();
+    while (!condition.holds()) {
+      if (since(start).compareTo(limit) > 0) {
+        return false;
+      }
+      Thread.sleep(POLL_MILLIS);
+    }
+    return true;
+  }
+
+  /** The time since a reading of {@link System#nanoTime}. */
+  static Duration since(long nanos) {
+    return Duration.ofNanos(System.nanoTime() - nanos);
+  }
+
+  static String seconds(Duration duration) {
+    return String.format(Locale.ROOT, "%.1f s", duration.toMillis() / 1000.0);
+  }
+}
