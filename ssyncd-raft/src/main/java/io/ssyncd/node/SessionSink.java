@@ -3,6 +3,7 @@ package io.ssyncd.node;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.util.List;
 import java.util.OptionalLong;
@@ -29,6 +30,19 @@ public interface SessionSink {
    */
   List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException;
+
+  /**
+   * Writes records that the leader has merged from another balancer. The source may be started and
+   * clients may be active, so the sink must neither lose their changes nor overwrite newer records.
+   * By default this is a {@link #write} of the affected scopes.
+   *
+   * @param order a {@linkplain WriteOrder#ofServing serving} order for the scopes of the records
+   * @param records their current state in the order's table
+   */
+  default void writeMerged(WriteOrder order, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    List<ScopeReport> unused = write(order);
+  }
 
   /**
    * An entry of the log changed these records; or, if there are none, any may have changed. For a

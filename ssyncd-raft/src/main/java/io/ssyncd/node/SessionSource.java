@@ -1,14 +1,16 @@
 package io.ssyncd.node;
 
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.SessionRecord;
 import java.util.List;
 
 /**
- * Where sessions come from: a Pound, or the kernel's tables. A source only speaks while it is
- * started, which a node does on the leader alone, and only after the table was written.
+ * Where sessions come from: a Pound, or the kernel's tables. A node starts a source only on the
+ * leader, after the table was written. At all other times the source is stopped or, if it
+ * {@linkplain #supportsStandby supports that}, in standby mode.
  *
- * <p>{@link #start}, {@link #stop} and {@link #resync} are called by one thread of the node and
- * return soon: they never wait for the process behind the source.
+ * <p>{@link #start}, {@link #startStandby}, {@link #stop} and {@link #resync} are called by one
+ * thread of the node and return soon: they never wait for the process behind the source.
  */
 public interface SessionSource {
   /** Which feed this is the source of. */
@@ -23,6 +25,34 @@ public interface SessionSource {
 
   /** Reports nothing more, from the return of this call on. Does nothing on a stopped source. */
   void stop();
+
+  /**
+   * Whether the source implements {@link #startStandby}. If it does not, it runs on the leader
+   * only. The node asks once, after it has opened the endpoint.
+   */
+  default boolean supportsStandby() {
+    return false;
+  }
+
+  /**
+   * Switches to standby mode, in which the source reports the records that clients create or use on
+   * this host. It must not report records that only the sink wrote, and it must not disturb the
+   * sink, which keeps writing. The source may be stopped or started when this is called, and must
+   * lose no change in the switch. {@link #start} or {@link #stop} ends standby mode.
+   *
+   * @param sinceMs records that were last used before this wall-clock time are not to be reported
+   */
+  default void startStandby(StandbyIntake intake, long sinceMs) {}
+
+  /**
+   * Chooses what to forward when a record from standby mode is newer than the replicated one and
+   * has another target. By default the newer record wins. A source that can tell that this host
+   * rebalanced the client only because it lacked the session returns the replicated target with the
+   * new time instead. Called on a thread of the node; never blocks.
+   */
+  default SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+    return local;
+  }
 
   /**
    * The intake dropped changes of this feed and has room again: look at everything once more and

@@ -45,6 +45,16 @@ public record WriteOrder(
     return new WriteOrder(table, Set.of(), false, false, fence, false, true);
   }
 
+  /** A routine write into a sink that may be serving clients at the same time. */
+  public static WriteOrder ofServing(TableView table, Set<Scope> scopes, Fence fence) {
+    return new WriteOrder(table, scopes, false, true, fence, true);
+  }
+
+  /** Whether this is such an order, see {@link #ofServing}. */
+  public boolean serving() {
+    return routine && force;
+  }
+
   /** An order that stands for itself, as an operator's. */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {

@@ -45,6 +45,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public final AtomicInteger writing = new AtomicInteger();
   public final AtomicLong seen = new AtomicLong();
   public volatile @Nullable Intake intake;
+
+  /** Whether the source supports standby mode; set it before the feed is opened. */
+  volatile boolean supportsStandby;
+
+  volatile @Nullable StandbyIntake standby;
   public volatile @Nullable CountDownLatch gate;
   public volatile @Nullable CountDownLatch midGate;
   volatile @Nullable CountDownLatch closeGate;
@@ -85,6 +90,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public boolean see(SessionRecord session) {
     process.put(session.key(), session);
     seen.incrementAndGet();
+    StandbyIntake queue = standby;
+    if (queue != null) {
+      queue.offer(session);
+      return true;
+    }
     Intake to = intake;
     return to == null || to.offer(new Mutation.Put(session));
   }
@@ -187,7 +197,20 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     }
     events.add("start");
     intake = to;
+    standby = null;
     compare(to);
+  }
+
+  @Override
+  public boolean supportsStandby() {
+    return supportsStandby;
+  }
+
+  @Override
+  public void startStandby(StandbyIntake to, long sinceMs) {
+    events.add("standby");
+    standby = to;
+    intake = null;
   }
 
   private void compare(Intake to) {
@@ -211,6 +234,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
       events.add("stop");
     }
     intake = null;
+    standby = null;
   }
 
   @Override

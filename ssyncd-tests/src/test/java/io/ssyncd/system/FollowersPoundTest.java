@@ -12,12 +12,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code http.materialise = continuous}: followers' Pounds keep up, unless traffic comes there. */
+/** {@code http.materialise = continuous}: followers' Pounds keep up, with or without traffic. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
 class FollowersPoundTest {
   private static final int FIRST = 500;
   private static final int MORE = 50;
+  private static final int ASTRAY = 20;
 
   @TempDir Path dir;
 
@@ -27,7 +28,7 @@ class FollowersPoundTest {
   }
 
   @Test
-  void anIdlePoundIsKeptCurrentAndOneWithTrafficIsLeftAlone() {
+  void followersPoundsAreKeptCurrentAndTheirOwnSessionsAreMerged() {
     ClusterSpec spec =
         ClusterSpec.in(dir)
             .farm("f1", Farms.LASTING)
@@ -41,23 +42,14 @@ class FollowersPoundTest {
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").count() >= FIRST);
       cluster.awaitThat("the other one as well", () -> astray.pound("f1").count() >= FIRST);
 
-      astray.pound("f1").traffic("astray-", 5);
-      cluster.awaitThat(
-          "that is said",
-          () -> {
-            astray.pound("f1").traffic("astray-", 1); // It may have followed anew meanwhile.
-            return astray.warns("not-kept-current");
-          });
+      astray.pound("f1").traffic("astray-", ASTRAY);
       leader.pound("f1").traffic("more-", MORE);
-      cluster.awaitThat(
-          "the idle one gets them",
-          () -> {
-            astray.pound("f1").traffic("astray-", 1); // A minute without is calm.
-            return idle.pound("f1").count() >= FIRST + MORE;
-          });
-      assertThat(astray.pound("f1").sessions()).noneMatch(line -> line.contains("more-"));
-      assertThat(followed(astray).path("paused").asText()).contains("traffic");
-      assertThat(followed(astray).path("lagEntries").asLong()).isPositive();
+      int all = FIRST + ASTRAY + MORE;
+      cluster.awaitSessions("f1", all);
+      for (Member member : cluster.members()) {
+        cluster.awaitThat("every Pound has all", () -> member.pound("f1").count() >= all);
+      }
+      assertThat(astray.warns("not-kept-current")).isFalse();
 
       cluster.awaitThat(
           "nothing is left to do", () -> followed(idle).path("lagEntries").asInt() == 0);

@@ -113,7 +113,7 @@ final class FollowedFeed {
   }
 
   /** Writes what has changed, which is from here on not to be written any more. */
-  Task<List<ScopeReport>> write(TableView table, WriteOrder.Fence fence) {
+  Task<List<ScopeReport>> write(TableView table, WriteOrder.Fence fence, boolean serving) {
     Set<Scope> scopes;
     synchronized (this) {
       scopes = all ? Set.of() : Set.copyOf(changed);
@@ -124,7 +124,7 @@ final class FollowedFeed {
     wholeNanos = scopes.isEmpty() ? System.nanoTime() : wholeNanos;
     Task<List<ScopeReport>> now =
         local.write(
-            new WriteOrder(table, scopes, false, false, fence, true), LocalFeed.For.FOLLOWER);
+            new WriteOrder(table, scopes, false, serving, fence, true), LocalFeed.For.FOLLOWER);
     write = now;
     return now;
   }

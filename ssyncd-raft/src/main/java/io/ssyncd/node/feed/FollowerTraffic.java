@@ -11,10 +11,10 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notices traffic through the Pound of a node that does not lead: its sessions are kept by nobody.
- * A dump, a write and the sweep by which Pound expires sessions each 60 s tell of sessions as well,
- * so only changes in {@value #WINDOWS} windows in a row count, none of them near a write. On the
- * node's thread, but for {@link #warning}.
+ * Notices lasting traffic through the Pound of a node that does not lead, and says whether its
+ * sessions reach the leader. A dump, a write and the sweep by which Pound expires sessions each 60
+ * s tell of sessions as well, so only changes in {@value #WINDOWS} windows in a row count, none of
+ * them near a write. On the node's thread, but for {@link #warning}.
  */
 public final class FollowerTraffic {
   private static final Duration WINDOW = Duration.ofSeconds(10);
@@ -52,28 +52,38 @@ public final class FollowerTraffic {
       return;
     }
     lastLook = now;
-    TreeSet<String> busy = new TreeSet<>();
+    TreeSet<String> merged = new TreeSet<>();
+    TreeSet<String> lost = new TreeSet<>();
     for (LocalFeed local : feeds) {
-      if (local.feed().kind().isProxy() && look(local) >= WINDOWS) {
-        busy.add(local.feed().name());
+      Seen its = local.feed().kind().isProxy() ? look(local) : null;
+      if (its != null && its.windows() >= WINDOWS) {
+        (local.standby().isForwarding() ? merged : lost).add(local.feed().name());
       }
     }
     warning =
-        busy.isEmpty()
+        merged.isEmpty() && lost.isEmpty()
             ? null
             : WarningCode.FOLLOWER_TRAFFIC.with(
-                "sessions change in this node's Pound, but another node leads: they are not kept."
-                    + " Does the address of farms "
-                    + String.join(", ", busy)
-                    + " point here?");
+                "Clients use this node's Pound, but another node leads."
+                    + sentence(merged, "are forwarded to the leader")
+                    + sentence(lost, "are not being replicated")
+                    + " Check where the VIP is.");
   }
 
-  private int look(LocalFeed local) {
-    long events = local.events();
+  private static String sentence(TreeSet<String> farms, String fate) {
+    return farms.isEmpty() ? "" : " The sessions of " + String.join(", ", farms) + " " + fate + ".";
+  }
+
+  private Seen look(LocalFeed local) {
+    // A proxy with standby mode is written while it has traffic, so only client events count.
+    boolean standby = local.standby().isSupported();
+    long events = standby ? local.traffic() : local.events();
     Seen before = seen.get(local.feed());
-    boolean moved = before != null && events > before.events() && !local.writtenWithin(window);
-    int windows = before == null || !moved ? 0 : before.windows() + 1;
-    seen.put(local.feed(), new Seen(events, windows));
-    return windows;
+    Seen now = new Seen(events, 0);
+    if (before != null && events > before.events() && (standby || !local.writtenWithin(window))) {
+      now = new Seen(events, before.windows() + 1);
+    }
+    seen.put(local.feed(), now);
+    return now;
   }
 }

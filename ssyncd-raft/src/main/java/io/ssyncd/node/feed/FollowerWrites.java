@@ -40,13 +40,14 @@ import org.jspecify.annotations.Nullable;
  * something changed, not more often than the feed's pause and the processor's bound allow, and is
  * ended at once when this node is elected, whose promotion waits for nothing.
  *
- * <p>A Pound is written only while it carries no traffic: it tells nothing while it is written, and
- * its truth is its own. On the node's thread, but for {@link #fence} and what hears of entries,
- * from the first one on.
+ * <p>A proxy may drop its clients' events while it is written. One whose source supports standby
+ * mode recovers them, so it gets {@linkplain WriteOrder#ofServing serving} orders while it has
+ * traffic. Any other proxy is not written then. On the node's thread, but for {@link #fence} and
+ * what hears of entries, from the first one on.
  */
 public final class FollowerWrites implements TableListener {
-  /** A Pound that had traffic, or may have had, is left alone for so long after the last of it. */
-  private static final Duration QUIET = Duration.ofMinutes(1);
+  /** A proxy counts as serving for this long after its last client, or after this node led. */
+  private static final Duration QUIET = Duration.ofSeconds(5);
 
   /** A sink that is written from the beginning for longer is worth a warning. */
   private static final Duration FILLING = Duration.ofSeconds(10);
@@ -138,15 +139,16 @@ public final class FollowerWrites implements TableListener {
     }
     reconcile();
     for (FollowedFeed feed : followed.values()) {
-      String why = reason(feed, now);
-      feed.paused(why);
       LocalFeed local = feed.local();
+      String serving = whyServing(feed, now);
+      String why = local.standby().isSupported() ? null : serving;
+      feed.paused(why);
       if (why != null) {
         local.health().forget(SinkState.FAILED); // not tried for now; not-kept-current says why
       }
       feed.emptied(local.emptied(), now);
       if (why == null && feed.isDue(now) && budget.isFree(now)) {
-        write(feed);
+        write(feed, serving != null);
       }
     }
   }
@@ -162,8 +164,8 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  /** Why a feed has to be left alone; null if it has not. */
-  private @Nullable String reason(FollowedFeed feed, long nowNanos) {
+  /** Why clients may be using a feed's proxy; null if they are not, or it is no proxy. */
+  private @Nullable String whyServing(FollowedFeed feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
@@ -180,8 +182,8 @@ public final class FollowerWrites implements TableListener {
     return led && where.here() ? "this node led a moment ago, and clients may still come" : null;
   }
 
-  private void write(FollowedFeed feed) {
-    Task<List<ScopeReport>> write = feed.write(table, new Fence(feed));
+  private void write(FollowedFeed feed, boolean serving) {
+    Task<List<ScopeReport>> write = feed.write(table, new Fence(feed, serving), serving);
     if (!following) {
       write.stop(); // the fence fell before it could be seen there
     }
@@ -197,19 +199,22 @@ public final class FollowerWrites implements TableListener {
                         }));
   }
 
-  /** Holds while this node follows and, of a Pound, no client changes anything in it. */
+  /** Holds while this node follows, and no client uses a proxy that was thought to be idle. */
   private final class Fence implements WriteOrder.Fence {
     private final FollowedFeed feed;
     private final long before;
 
-    Fence(FollowedFeed feed) {
+    private final boolean serving;
+
+    Fence(FollowedFeed feed, boolean serving) {
+      this.serving = serving;
       this.feed = feed;
       this.before = feed.local().traffic();
     }
 
     @Override
     public boolean holds() {
-      return following && !hasTraffic();
+      return following && (serving || !hasTraffic());
     }
 
     @Override

@@ -42,6 +42,7 @@ public final class LeaderFeed {
   private final Runnable changed;
   private final Backoff retry;
   private final Replacements replacements;
+  private final MergedWrites merged;
 
   private Phase phase = Phase.WAITING;
   private boolean tried;
@@ -100,6 +101,15 @@ public final class LeaderFeed {
             () -> loop.execute(this::replaced),
             ingest::readsLabels);
     this.rebase = rebase;
+    this.merged =
+        new MergedWrites(
+            local,
+            leaderTerm,
+            toWrite,
+            loop,
+            new Backoff(tuning.sinkRetry(), tuning.sinkRetryMost()),
+            this::written);
+    intake.onUncommitted(local.standby()::requeue);
     ingest.add(intake);
   }
 
@@ -109,6 +119,10 @@ public final class LeaderFeed {
 
   FeedIntake intake() {
     return intake;
+  }
+
+  MergedWrites merged() {
+    return merged;
   }
 
   Phase phase() {
@@ -159,6 +173,7 @@ public final class LeaderFeed {
     } else {
       retry.reset();
       phase = Phase.WRITTEN;
+      merged.flush();
     }
     changed.run();
   }

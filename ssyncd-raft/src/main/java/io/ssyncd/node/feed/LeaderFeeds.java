@@ -1,12 +1,15 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.RecordImport;
+import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ImportIntake;
 import io.ssyncd.node.ingest.Ingest;
+import io.ssyncd.node.ingest.MergeIntake;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
@@ -24,6 +27,8 @@ public final class LeaderFeeds {
   private final List<Kind> order;
   private final Duration patience;
   private final Ingest ingest;
+  private final MergeIntake merges;
+  private final NodeLoop loop;
   private final Function<LocalFeed, LeaderFeed> appoint;
   private final SortedMap<Feed, LeaderFeed> feeds = new TreeMap<>();
   private int turn;
@@ -39,11 +44,15 @@ public final class LeaderFeeds {
       List<Kind> order,
       Duration patience,
       Ingest ingest,
+      MergeIntake merges,
+      NodeLoop loop,
       Function<LocalFeed, LeaderFeed> appoint,
       List<LocalFeed> feeds) {
     this.order = order;
     this.patience = patience;
     this.ingest = ingest;
+    this.merges = merges;
+    this.loop = loop;
     this.appoint = appoint;
     feeds.forEach(this::add);
   }
@@ -127,6 +136,35 @@ public final class LeaderFeeds {
   /** A way into the log for what does not come from a source of this host; ends with the term. */
   public RecordImport open(String name, TableView table) {
     return new ImportIntake(name, table, ingest);
+  }
+
+  /**
+   * Commits the records that a member collected in standby mode, as far as they are newer than the
+   * cluster's, and then writes them into this host's sinks.
+   *
+   * @return false if the sender must retry
+   */
+  public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+    boolean full =
+        feeds.values().stream()
+            .filter(feed -> feed.merged().isFull())
+            .anyMatch(
+                feed -> records.stream().anyMatch(each -> feed.feed().covers(each.key().scope())));
+    if (full) {
+      return CompletableFuture.completedFuture(false);
+    }
+    return merges
+        .merge(records)
+        .thenApplyAsync(
+            committed -> {
+              if (committed) {
+                feeds.values().stream()
+                    .filter(feed -> order.contains(feed.feed().kind()))
+                    .forEach(feed -> feed.merged().add(records));
+              }
+              return committed;
+            },
+            loop);
   }
 
   /** Done when all that the sources have said is committed. */

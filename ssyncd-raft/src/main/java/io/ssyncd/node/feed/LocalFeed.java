@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.ScopeReport;
@@ -68,6 +69,7 @@ public final class LocalFeed {
   private final SinkHealth health;
   private final Backlog backlog;
   private final FeedReadiness readiness = new FeedReadiness(this);
+  private final Standby standby = new Standby(this);
 
   /** Its own: what fails behind another feed hides nothing of this one. */
   private final RepeatedFailure bugs = new RepeatedFailure();
@@ -142,6 +144,10 @@ public final class LocalFeed {
 
   Backlog backlog() {
     return backlog;
+  }
+
+  public Standby standby() {
+    return standby;
   }
 
   // ---- what blocks, one after the other ----
@@ -266,6 +272,7 @@ public final class LocalFeed {
   /** Lets the source speak; false if it fails, which is said. */
   boolean startSource(Intake intake) {
     try {
+      standby.ingestStarted();
       opened().source().start(intake);
       ingesting = true;
     } catch (IOException | RuntimeException e) {
@@ -276,10 +283,10 @@ public final class LocalFeed {
     return ingesting;
   }
 
-  /** Silences it; what it has said goes on its way. */
+  /** Ends ingesting. What the source has reported is still proposed. */
   void stopSource() {
     ingesting = false;
-    tell(end -> end.source().stop());
+    standby.ingestStopped();
   }
 
   /** Has it tell again of what the table lacks. */
@@ -479,7 +486,9 @@ public final class LocalFeed {
         source.events(),
         source.malformed(),
         ask(end -> end.source().notAdopted(), 0L),
-        ask(Endpoint::figures, List.of()),
+        Stream.concat(
+                ask(Endpoint::figures, List.<Figure>of()).stream(), standby.figures().stream())
+            .toList(),
         health.status());
   }
 }

@@ -7,12 +7,17 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +49,12 @@ public final class FeedIntake implements Intake {
   private final BooleanSupplier readsLabels;
 
   private final Map<Object, Mutation> waiting = new LinkedHashMap<>();
+
+  /** What the batch in flight took from here. */
+  private final List<Mutation> inFlight = new ArrayList<>();
+
+  private Predicate<SessionRecord> admitted = record -> true;
+  private Consumer<SessionRecord> uncommitted = record -> {};
   private long bytes;
   private boolean dropped;
   private boolean refused;
@@ -74,11 +85,40 @@ public final class FeedIntake implements Intake {
     this.readsLabels = readsLabels;
   }
 
+  /** Skips the records that fail a test at the moment they would enter a batch. */
+  void admitOnly(Predicate<SessionRecord> test) {
+    synchronized (waiting) {
+      admitted = test;
+    }
+  }
+
+  /**
+   * Names who receives the records that are not known to be committed when the intake closes, and
+   * those that are offered later. The receiver must not block.
+   */
+  public void onUncommitted(Consumer<SessionRecord> receiver) {
+    synchronized (waiting) {
+      uncommitted = receiver;
+    }
+  }
+
+  /** Like {@link #offer}, but a queued record that is at least as new stays. */
+  boolean offerUnlessOlder(Mutation.Put put) {
+    synchronized (waiting) {
+      return (waiting.get(keyOf(put)) instanceof Mutation.Put queued
+              && queued.session().usedMs() >= put.session().usedMs())
+          || offer(put);
+    }
+  }
+
   @Override
   public boolean offer(Mutation mutation) {
     synchronized (waiting) {
       if (closed) {
         counters.late();
+        if (mutation instanceof Mutation.Put put) {
+          uncommitted.accept(put.session());
+        }
         return true;
       }
       if (mutation instanceof Mutation.ClearScope clear) {
@@ -140,19 +180,29 @@ public final class FeedIntake implements Intake {
         if (!readable.test(kindOf(mutation))) {
           break; // all that comes through one feed is of one kind
         }
-        if (!limits.admits(mutation)) {
-          refused = true;
-          counters.refused();
-        } else if (add(batch, mutation)) {
-          moved = true;
-        } else {
-          break;
+        if (!(mutation instanceof Mutation.Put put) || admitted.test(put.session())) {
+          if (!limits.admits(mutation)) {
+            refused = true;
+            counters.refused();
+          } else if (add(batch, mutation)) {
+            moved = true;
+            inFlight.add(mutation);
+          } else {
+            break;
+          }
         }
         next.remove();
         bytes -= weight(mutation);
       }
       counters.depth(waiting.size());
       return moved;
+    }
+  }
+
+  /** The batch that took from here was committed. */
+  void committed() {
+    synchronized (waiting) {
+      inFlight.clear();
     }
   }
 
@@ -197,10 +247,27 @@ public final class FeedIntake implements Intake {
   void close() {
     synchronized (waiting) {
       closed = true;
+      releaseUncommitted();
+      inFlight.clear();
       waiting.clear();
       bytes = 0;
       counters.depth(0);
     }
+  }
+
+  /** A record in flight is superseded by a queued change of its key or a clear of its scope. */
+  private void releaseUncommitted() {
+    Stream.concat(
+            inFlight.stream()
+                .filter(each -> !waiting.containsKey(keyOf(each)))
+                .filter(each -> !waiting.containsKey(each.scope())),
+            waiting.values().stream())
+        .forEach(
+            mutation -> {
+              if (mutation instanceof Mutation.Put put) {
+                uncommitted.accept(put.session());
+              }
+            });
   }
 
   /** Whether it takes nothing more. */

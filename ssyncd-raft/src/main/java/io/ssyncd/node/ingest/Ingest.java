@@ -53,6 +53,7 @@ public final class Ingest {
 
   private final List<FeedIntake> intakes = new CopyOnWriteArrayList<>();
   private final AtomicBoolean pumping = new AtomicBoolean();
+  private volatile @Nullable FeedIntake first;
   private volatile boolean flying;
   private volatile boolean ended;
 
@@ -118,6 +119,12 @@ public final class Ingest {
     intakes.add(intake);
   }
 
+  /** Adds the one intake whose changes come before all others in a batch. From any thread. */
+  void addFirst(FeedIntake intake) {
+    first = intake;
+    add(intake);
+  }
+
   /** From any thread. What waits there is dropped. */
   public void remove(FeedIntake intake) {
     intakes.remove(intake);
@@ -146,10 +153,11 @@ public final class Ingest {
 
   /** Proposes nothing more; what is in flight may still be committed. From any thread. */
   public void end() {
-    ended = true;
+    // Closed first: a caller of drained() tells a commit from the end by the intake's state.
     for (FeedIntake intake : intakes) {
       intake.close();
     }
+    ended = true;
     thread.execute(this::settleDrains);
   }
 
@@ -189,8 +197,12 @@ public final class Ingest {
 
   /** Each batch begins at the next feed, so that a busy one does not hold the others. */
   private Set<FeedIntake> collect() {
-    List<FeedIntake> all = List.copyOf(intakes);
+    List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
+    FeedIntake ahead = first;
+    if (ahead != null && all.remove(ahead) && ahead.take(builder, limits, gate::isOpen)) {
+      from.add(ahead);
+    }
     for (int i = 0; i < all.size(); i++) {
       FeedIntake intake = all.get((turn + i) % all.size());
       if (intake.take(builder, limits, gate::isOpen)) {
@@ -257,6 +269,7 @@ public final class Ingest {
   private void done(Flight now, boolean duplicate) {
     backoff.reset();
     counters.committed(now.mutations(), duplicate);
+    now.from().forEach(FeedIntake::committed);
     sequence = now.sequence();
     flight = null;
     flying = false;

@@ -14,6 +14,7 @@ import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.Ingest;
 import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.ingest.MergeIntake;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.service.ClusterServices;
@@ -104,6 +105,8 @@ public final class LeaderTermParts implements PromotionParts {
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
+        new MergeIntake(table, feeds, ingest),
+        loop,
         local ->
             new LeaderFeed(local, leaderTerm, ingest, loop, tuning, table, rebase, of::advance),
         feeds.all());

@@ -49,6 +49,7 @@ import io.ssyncd.node.members.MemberDifferences;
 import io.ssyncd.node.members.Members;
 import io.ssyncd.node.members.Successors;
 import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.merge.SessionMerge;
 import io.ssyncd.node.readiness.ReadinessLog;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.status.Announcer;
@@ -66,6 +67,7 @@ import io.ssyncd.table.TableView;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,6 +121,7 @@ public final class NodeParts {
   public final StatusView status;
   final Changes changes;
   public final FollowerWrites followerWrites;
+  final SessionMerge merge;
   public final TableDiffs diffs;
   final RecordsClock recordsClock;
   public final LeaderChanges leaders;
@@ -295,6 +298,16 @@ public final class NodeParts {
     this.histories = new Histories(raft, new PlaceAliases(feeds));
     this.followerWrites =
         new FollowerWrites(config, toWrite, feeds, loop, clears::isReady, traffic::vip);
+    this.merge =
+        new SessionMerge(
+            config.name(),
+            raft,
+            table,
+            recordsClock::aheadMs,
+            () -> gate.isOpen(UpgradeGate.LABELS),
+            traffic,
+            promotion::feeds,
+            new SessionMerge.Threads(loop, threads.ingest(), threads.watch()));
     this.status =
         new StatusView(
             config,
@@ -323,7 +336,7 @@ public final class NodeParts {
                 clears::warning,
                 directory::warning,
                 this::halt),
-            audience.beside());
+            Stream.concat(Stream.of(merge), audience.beside().stream()).toList());
     this.ticks = new NodeTicks(this);
   }
 
@@ -398,6 +411,7 @@ public final class NodeParts {
   private final class FeedNews implements Feeds.Listener {
     @Override
     public void opened(LocalFeed feed) {
+      merge.opened(feed);
       LeaderFeeds leading = promotion.feeds();
       if (leading != null) {
         leading.add(feed);
@@ -407,6 +421,7 @@ public final class NodeParts {
 
     @Override
     public void closing(LocalFeed feed) {
+      merge.closing(feed);
       LeaderFeeds leading = promotion.feeds();
       if (leading != null) {
         leading.remove(feed.feed());

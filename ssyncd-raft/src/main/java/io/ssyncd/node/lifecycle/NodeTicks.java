@@ -51,8 +51,9 @@ public final class NodeTicks {
     parts.table.onApplied(parts.clears);
     parts.table.onApplied(parts.purgedFiles);
     parts.table.onApplied(parts.followerWrites);
+    parts.table.onApplied(parts.merge);
     parts.table.onApplied(parts.diffs.listener());
-    parts.raft.answer(parts.services.answering(parts.diffs));
+    parts.raft.answer(parts.services.answering(parts.merge.answering(parts.diffs)));
     parts.services.start(
         parts.raft, parts.proposer, parts.tuning.commandMost(), parts.members, parts.table);
     parts.traffic.begin();
@@ -182,6 +183,7 @@ public final class NodeTicks {
       leading.resyncRefused(parts.limits);
     }
     parts.freshness.note(now, parts.table.appliedIndex());
+    parts.merge.tick(parts.feeds.all());
     parts.followerWrites.tick(now, promotion.view().state());
     parts.changes.tick(now);
     lookAtLeader(now);

@@ -35,7 +35,9 @@ class FollowedFeedTest {
 
   private void write() throws Exception {
     List<ScopeReport> reports =
-        feed.write(new SessionTable(), WriteOrder.Fence.NONE).result().get(20, TimeUnit.SECONDS);
+        feed.write(new SessionTable(), WriteOrder.Fence.NONE, false)
+            .result()
+            .get(20, TimeUnit.SECONDS);
     feed.ended(reports, Duration.ZERO);
   }
 

@@ -90,7 +90,7 @@ final class MapWrite {
           return here == null || !isDropped(here);
         });
     tally.removed(writer.remove(dropped));
-    writer.put(writes, !order.routine());
+    writer.put(writes, !order.routine() || order.serving());
     tally
         .unchanged(writer.inPlace())
         .refused(Reason.EXPIRED, writer.expired(), "their time was over")

@@ -44,7 +44,7 @@ public final class NftEndpoint implements Endpoint {
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedMaps(opener);
     WrittenMaps written = new WrittenMaps(maps);
-    this.source = new NftSource(config, opener, written::isAnew);
+    this.source = new NftSource(config, opener, written::isAnew, written::record);
     this.sink = new NftSink(config, maps, written, source::has);
     NftReadiness check =
         new NftReadiness(

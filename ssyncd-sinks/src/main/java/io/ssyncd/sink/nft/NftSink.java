@@ -117,6 +117,36 @@ public final class NftSink implements SessionSink {
     return reports;
   }
 
+  /** Looks up only these elements, because listing a large map takes seconds. */
+  @Override
+  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
+      List<ScopeReport> unused = write(order); // Clients of xt_recent tables go into maps here.
+      return;
+    }
+    Map<Scope, List<SessionRecord>> byMap =
+        records.stream()
+            .filter(record -> scopes.selects(record.key().scopeName()))
+            .collect(Collectors.groupingBy(record -> record.key().scope()));
+    for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
+      int unused = maps.use(in -> writeMerged(order, in, each.getKey(), each.getValue()));
+    }
+  }
+
+  private int writeMerged(WriteOrder order, NftMaps in, Scope scope, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    MapShape map = in.find(scope.name()).orElse(null);
+    if (map == null || map.objection().isPresent()) {
+      return 0; // The source and the full writes warn about such a map.
+    }
+    ScopeReport.Tally tally = new ScopeReport.Tally(scope);
+    ChangedRecords only = new ChangedRecords(records, Optional.of(List.of()), 0);
+    WantedElements wanted = new WantedElements(map, order.table(), only, Optional.empty(), tally);
+    return new MapWrite(in, map, order, wanted, key -> seen.test(map, key), tally)
+        .run(backends.of(map, in, tally));
+  }
+
   /** The same order of maps alone. */
   private WriteOrder ours(WriteOrder order) {
     Set<Scope> wanted =

@@ -15,6 +15,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,6 +76,12 @@ final class WrittenMaps {
   Map<SessionKey, SessionRecord> records(MapShape map) {
     Written last = known.get(map.name());
     return last == null || !last.identity().equals(map.identity()) ? Map.of() : last.records();
+  }
+
+  /** The record that the last write left in place for a key; null if unknown. From any thread. */
+  @Nullable SessionRecord record(SessionKey key) {
+    Written last = known.get(key.scopeName());
+    return last == null ? null : last.records().get(key);
   }
 
   /** Whether a map has the name of one that was written, and is another one. From any thread. */

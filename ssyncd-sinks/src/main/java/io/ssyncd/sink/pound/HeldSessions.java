@@ -74,6 +74,11 @@ final class HeldSessions {
     return held == null ? null : time.asPoundAgesIt(held);
   }
 
+  /** The session of that key that was sent since the last dump; null if none was. Any thread. */
+  @Nullable HttpSession sent(HttpKey key) {
+    return written.get(key);
+  }
+
   /** How many there are. */
   int size() {
     Dump last = dump;

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,9 +44,8 @@ import org.slf4j.LoggerFactory;
  * a wrong service number kills Pound. Pound cannot delete: what it has beyond the table is counted
  * as extra.
  *
- * <p>While Pound takes a session it tells nothing, so that a write into one that serves traffic
- * loses some of that: the node refuses such a write, unless {@link WriteOrder#force()} says
- * otherwise; this class does not ask.
+ * <p>While Pound takes a session it drops the events of its clients. Every write that may have
+ * overlapped with traffic is therefore followed by a dump, at the latest by a {@link CatchUpDump}.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
@@ -69,6 +69,8 @@ public final class PoundSink implements SessionSink {
   private final SessionWriter writer;
   private final PromotionReadBack afterwards;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
+  private final ReentrantLock writing = new ReentrantLock();
+  private final CatchUpDump catchUp;
 
   /** What Pound had that the cluster did not know, when all was looked at last. */
   private long extra;
@@ -98,7 +100,9 @@ public final class PoundSink implements SessionSink {
     this.held = new HeldSessions(link.mirror(), link.time());
     this.afterwards = new PromotionReadBack(link, feed, this::goBy);
     this.writer = new SessionWriter(feed, held, link.time());
+    this.catchUp = new CatchUpDump(link, writing);
     link.whenGone(this::gone);
+    link.lookUpSent(held::sent);
   }
 
   private void gone(HttpKey key) {
@@ -133,12 +137,67 @@ public final class PoundSink implements SessionSink {
   }
 
   @Override
-  public synchronized List<ScopeReport> write(WriteOrder order)
+  public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     if (!order.wants(scope)) {
       return List.of();
     }
+    PoundConnection pound = beginWrite();
+    try {
+      return write(order, pound);
+    } finally {
+      writing.unlock();
+    }
+  }
+
+  /**
+   * Writes only these records. A full comparison would also restore the sessions that the serving
+   * Pound has deleted, while their deletions are still held back from the cluster.
+   */
+  @Override
+  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    PoundConnection pound = beginWrite();
+    try {
+      link.farm().refresh();
+      FarmFile.Description description = link.farm().describing(pound.peer());
+      goBy(look(pound, order));
+      List<HttpSession> wanted =
+          WritePlan.of(
+                  records,
+                  held,
+                  link.farm().readBy(pound.peer()),
+                  description,
+                  link.config().clock().millis(),
+                  0,
+                  changed::add,
+                  new ScopeReport.Tally(scope))
+              .wanted();
+      if (!wanted.isEmpty()) {
+        send(pound, wanted, order);
+      }
+    } finally {
+      writing.unlock();
+    }
+  }
+
+  private PoundConnection beginWrite() throws IOException, InterruptedException {
     PoundConnection pound = link.connection();
+    writing.lockInterruptibly();
+    return pound;
+  }
+
+  private void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)
+      throws IOException, InterruptedException, FencedException {
+    try {
+      writer.send(pound, sessions, order);
+    } finally {
+      catchUp.afterWrite(pound);
+    }
+  }
+
+  private List<ScopeReport> write(WriteOrder order, PoundConnection pound)
+      throws IOException, InterruptedException, FencedException {
     link.farm().refresh();
     FarmFile.Description description = link.farm().describing(pound.peer());
     Dump before = look(pound, order);
@@ -229,7 +288,7 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     List<HttpSession> wanted = plan.wanted();
     if (!wanted.isEmpty()) {
-      writer.send(pound, wanted, order);
+      send(pound, wanted, order);
     }
     if (order.promotion()) {
       tally.applied(wanted.size());
@@ -237,6 +296,8 @@ public final class PoundSink implements SessionSink {
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isFresh(last)) {
         afterwards.begin(pound, wanted);
       }
+    } else if (order.serving()) {
+      tally.applied(wanted.size());
     } else if (!wanted.isEmpty() && order.routine() && !held.isDumpDue()) {
       tally.applied(wanted.size());
       if (order.fence().holds()) {
@@ -265,11 +326,14 @@ public final class PoundSink implements SessionSink {
    * What Pound holds: the last dump, and what it told since, do for a dry run, for a promotion,
    * after which Pound is asked at once, and for a routine write. For that not after a write that
    * was broken off: Pound has told nothing since, so a routine write, which is for Pounds without
-   * traffic, has to listen first.
+   * traffic, has to listen first. A serving write never asks a Pound that answers for a dump.
    */
   private Dump look(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
+    if (order.serving() && last != null && last.liveness() != Dump.Liveness.DEAF) {
+      return last;
+    }
     boolean telling = pound.isTelling();
     boolean anyAge = order.dryRun() || order.routine() || order.promotion();
     if (last != null
@@ -283,7 +347,7 @@ public final class PoundSink implements SessionSink {
       throw deaf("; it is asked again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = heard(pound.dump(!order.dryRun()));
-    if (order.routine() && !telling) {
+    if (order.routine() && !order.serving() && !telling) {
       throw new FencedException(
           feed + ": nothing was written, for Pound told nothing since a write was broken off");
     }

@@ -104,12 +104,13 @@ final class NftSession implements Runnable {
 
   /** See {@link NftSource#has}. */
   boolean has(MapShape map, Bytes key) {
-    return !stopped && followed.has(map, key);
+    return !stopped && !reporter.isStandby() && followed.has(map, key);
   }
 
   @Override
   public void run() {
-    log.info("ingesting from maps {}", config.maps());
+    String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
+    log.info("{} from maps {}", activity, config.maps());
     health.clear("table-emptied");
     health.clear("deletions");
     NetfilterEvents events = config.conntrack() ? new NetfilterEvents(newClients) : null;
@@ -130,7 +131,7 @@ final class NftSession implements Runnable {
       newClients.close();
       letGo();
     }
-    log.info("no longer ingesting from maps {}", config.maps());
+    log.info("no longer {} from maps {}", activity, config.maps());
   }
 
   private long pause(long now) {
@@ -198,7 +199,9 @@ final class NftSession implements Runnable {
       }
     }
     pace = schedule.pace();
-    outlived.tick(System.nanoTime());
+    if (!reporter.isStandby()) {
+      outlived.tick(System.nanoTime());
+    }
     reporter.confirm();
     writeBackWanted |= followed.emptied();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {

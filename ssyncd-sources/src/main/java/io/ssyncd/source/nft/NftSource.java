@@ -4,15 +4,20 @@ import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.StandbyAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -41,7 +46,9 @@ public final class NftSource implements SessionSource {
   private final Predicate<MapShape> anew;
   private final WriteBack writeBack = new WriteBack();
   private final AtomicLong newFlows = new AtomicLong();
+  private final StandbyElements standbyElements;
   private volatile @Nullable NftSession session;
+  private volatile boolean standby;
 
   /** Of the maps of this host. */
   public NftSource(NftConfig config) {
@@ -63,15 +70,25 @@ public final class NftSource implements SessionSource {
    * @param anew whether a map was made anew since it was written: any thread may ask
    */
   public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> anew) {
-    this(config, opener, anew, HostClock.system());
+    this(config, opener, anew, key -> null);
   }
 
-  private NftSource(
-      NftConfig config, MapsOpener opener, Predicate<MapShape> anew, HostClock clock) {
+  /**
+   * The same, for a sink that remembers what it wrote.
+   *
+   * @param written the record that the sink last put in place for a key, or null; any thread may
+   *     ask
+   */
+  public NftSource(
+      NftConfig config,
+      MapsOpener opener,
+      Predicate<MapShape> anew,
+      Function<SessionKey, @Nullable SessionRecord> written) {
+    this.standbyElements = new StandbyElements(written);
     this.anew = anew;
     this.config = config;
     this.opener = opener;
-    this.clock = clock;
+    this.clock = HostClock.system();
     this.reach = new Reach(opener);
   }
 
@@ -82,9 +99,32 @@ public final class NftSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
+    run(new NftSession(config, opener, anew, intake, health, writeBack, clock, newFlows), false);
+  }
+
+  @Override
+  public boolean supportsStandby() {
+    return true;
+  }
+
+  /** The counters and warnings of the source describe ingesting, so standby mode has its own. */
+  @Override
+  public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
+    Intake packets =
+        new StandbyAdapter(
+            intake, sinceMs, element -> standbyElements.isFromClient(element, intake.table()));
+    SourceHealth own = new SourceHealth(SLOW);
+    run(new NftSession(config, opener, anew, packets, own, new WriteBack(), clock, newFlows), true);
+  }
+
+  @Override
+  public SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+    return standbyElements.reconcile(local, replicated);
+  }
+
+  private void run(NftSession started, boolean inStandby) {
     stop();
-    NftSession started =
-        new NftSession(config, opener, anew, intake, health, writeBack, clock, newFlows);
+    standby = inStandby;
     session = started;
     Thread thread = new Thread(started, "nft-source");
     thread.setDaemon(true);
@@ -123,7 +163,7 @@ public final class NftSource implements SessionSource {
   @Override
   public SourceStatus status() {
     // A stopped source does not look: what was wrong when it last did may be over.
-    boolean stopped = session == null;
+    boolean stopped = session == null || standby;
     return new SourceStatus(
         stopped ? reach.isThere() : health.connected(),
         health.events(),

@@ -39,6 +39,11 @@ public final class Reporter {
     return intake.table();
   }
 
+  /** Whether the source is in standby mode, in which nothing is deleted. */
+  public boolean isStandby() {
+    return intake instanceof StandbyAdapter;
+  }
+
   /** From the return of this call on nothing is handed over. */
   public synchronized void silence() {
     silent = true;
@@ -62,6 +67,9 @@ public final class Reporter {
 
   /** Reports that a record is gone; false if nothing is to be reported any more. */
   public synchronized boolean delete(SessionKey key) {
+    if (isStandby()) {
+      return !silent;
+    }
     if (deletions.size() >= MAX_DELETIONS) {
       health.warn(
           "deletions",

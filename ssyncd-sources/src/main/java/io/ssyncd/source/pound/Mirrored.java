@@ -33,6 +33,7 @@ public final class Mirrored {
   private final Mirror mirror;
   private final HttpSession session;
   private final long generation;
+  private final @Nullable HttpSession previous;
   private @Nullable HttpSession reported;
   private @Nullable HttpSession passedOver;
 
@@ -40,6 +41,7 @@ public final class Mirrored {
     this.mirror = mirror;
     this.session = session;
     this.generation = generation;
+    this.previous = before == null ? null : before.session;
     this.reported = before == null ? null : before.reported;
     this.passedOver = before == null ? null : before.passedOver;
   }
@@ -54,11 +56,17 @@ public final class Mirrored {
     this.reported = other(from);
     this.passedOver = other(from);
     this.generation = from.getLong();
+    this.previous = null;
   }
 
   /** As Pound last told. */
   public HttpSession session() {
     return session;
+  }
+
+  /** The state that this frame replaced. Not stored, so only known to a link's listener. */
+  @Nullable HttpSession previous() {
+    return previous;
   }
 
   /** The dump that was asked for last when Pound told it. */

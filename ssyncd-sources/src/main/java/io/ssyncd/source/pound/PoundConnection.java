@@ -81,6 +81,11 @@ public final class PoundConnection {
     return sendsBeforeLastDump == sends.get();
   }
 
+  /** Whether a dump is in progress. */
+  public boolean isDumping() {
+    return dump != null;
+  }
+
   /** Whether Pound takes nothing, or a dump was asked for and does not make progress. */
   boolean stalled() {
     return sender.isStuck() || dumpStalled();

@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -13,6 +14,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,7 @@ public final class PoundLink implements AutoCloseable {
   private final LinkHealth health;
   private final DeafVerdict deaf;
   private volatile LinkListener listener = LinkListener.NONE;
+  private volatile Function<HttpKey, @Nullable HttpSession> sent = key -> null;
   private volatile Path path;
   private volatile boolean closing;
   private volatile @Nullable PoundConnection connection;
@@ -108,6 +111,11 @@ public final class PoundLink implements AutoCloseable {
           : new LinkException(why.code(), why.text());
     }
     return now;
+  }
+
+  /** Whether a connection is still open. */
+  public boolean isCurrent(PoundConnection other) {
+    return other.equals(connection);
   }
 
   @Nullable PoundConnection connected() {
@@ -192,6 +200,16 @@ public final class PoundLink implements AutoCloseable {
   /** The sink hears which sessions Pound dropped; it returns at once. */
   public void whenGone(Consumer<HttpKey> by) {
     frames.whenGone(by);
+  }
+
+  /** The sink supplies the sessions that it sent since the last dump. The lookup must not block. */
+  public void lookUpSent(Function<HttpKey, @Nullable HttpSession> lookup) {
+    sent = lookup;
+  }
+
+  /** The session of that key that was sent since the last dump; null if none was. */
+  @Nullable HttpSession sent(HttpKey key) {
+    return sent.apply(key);
   }
 
   /** Who hears of what happens; one at most. */

@@ -2,10 +2,13 @@ package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.polled.RecentlyCreated;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.OptionalLong;
@@ -34,6 +37,10 @@ public final class PoundSource implements SessionSource {
   private final Object lock = new Object();
   private final ProcessBinding binding = new ProcessBinding();
   private final Reports reports;
+  private final RecentlyCreated created = new RecentlyCreated();
+
+  /** Stays in place while the source is started, for the events that {@link #reports} defers. */
+  private @Nullable StandbyReports standby;
 
   /** The clock error for which a rewrite was last requested. Used by the worker only. */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
@@ -72,6 +79,48 @@ public final class PoundSource implements SessionSource {
   public void stop() {
     synchronized (lock) {
       reports.begin(null);
+      standby = null;
+    }
+  }
+
+  /** With {@code http.adopt = never}, only what clients do on the leader enters the cluster. */
+  @Override
+  public boolean supportsStandby() {
+    return config.adopt() != Adopt.NEVER;
+  }
+
+  @Override
+  public void startStandby(StandbyIntake to, long sinceMs) {
+    StandbyReports next = new StandbyReports(link, to, sinceMs, naming(to.readsLabels()), created);
+    synchronized (lock) {
+      reports.begin(null);
+      standby = next;
+    }
+  }
+
+  @Override
+  public SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
+    PoundFarm farm = link.farm().running();
+    if (farm != null
+        && replicated instanceof HttpSession held
+        && created.isUnsettled(local.key(), local.usedMs())
+        && farm.refusal(held, local.usedMs()) == null) {
+      return new HttpSession(held.key(), held.backend(), held.address(), local.usedMs());
+    }
+    return local;
+  }
+
+  /** Keeps the naming of standby mode current, because the reading thread cannot ask for it. */
+  private void renameStandby() {
+    StandbyReports current;
+    synchronized (lock) {
+      current = standby;
+    }
+    if (current != null) {
+      Naming now = naming(current.intake().readsLabels());
+      synchronized (lock) {
+        current.naming(now);
+      }
     }
   }
 
@@ -133,10 +182,12 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       to = reports.intake();
     }
+    return naming(to != null && to.readsLabels());
+  }
+
+  private Naming naming(boolean readsLabels) {
     PoundFarm running = link.farm().running();
-    return to == null || running == null || !to.readsLabels()
-        ? new Naming.Positions()
-        : new Naming.Labels(running);
+    return running == null || !readsLabels ? new Naming.Positions() : new Naming.Labels(running);
   }
 
   /** Brings what the cluster has of this farm under the labels that it is told by. */
@@ -216,6 +267,7 @@ public final class PoundSource implements SessionSource {
    */
   public void tick() {
     requestRewriteAfterClockStep();
+    renameStandby();
     speakAsIsDueNow();
     Intake to = speaking();
     if (to == null) {
@@ -373,12 +425,15 @@ public final class PoundSource implements SessionSource {
     @Override
     public void connected(PeerProcess process) {
       boolean unused = accepted(process);
+      later(PoundSource.this::renameStandby);
     }
 
     @Override
     public void told(Mirrored session, boolean dumping) {
       synchronized (lock) {
-        reports.told(session, dumping);
+        if (!reports.told(session, dumping) && standby != null) {
+          standby.told(session, dumping);
+        }
       }
     }
 
@@ -386,6 +441,9 @@ public final class PoundSource implements SessionSource {
     public void deleted(HttpKey key, @Nullable Mirrored last) {
       synchronized (lock) {
         reports.deleted(key, last);
+        if (standby != null && last != null) {
+          standby.deleted(last.session());
+        }
       }
     }
 

@@ -175,22 +175,27 @@ final class Reports {
     return nameless;
   }
 
-  /** Pound told of a session. */
-  void told(Mirrored session, boolean dumping) {
+  /**
+   * Pound told of a session.
+   *
+   * @return false if it is left to a comparison, which the end of the term may prevent
+   */
+  boolean told(Mirrored session, boolean dumping) {
     held.cancel(session.session().key());
     if (state != State.REPORTING) {
-      return;
+      return state == State.OVERFLOWED;
     }
     // What a dump tells of a session we know nothing of may be older than the table's: the
     // comparison after the dump decides.
     if (dumping && session.reported() == null) {
-      return;
+      return false;
     }
     if (worthTelling(session, dumping)) {
       put(session);
     } else {
       thinned++;
     }
+    return true;
   }
 
   private boolean worthTelling(Mirrored session, boolean dumping) {

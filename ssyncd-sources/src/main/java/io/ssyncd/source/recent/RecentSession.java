@@ -108,7 +108,8 @@ final class RecentSession implements Runnable {
 
   @Override
   public void run() {
-    log.info("ingesting from {}", tables.files());
+    String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
+    log.info("{} from {}", activity, tables.files());
     health.clear("table-emptied");
     health.clear("deletions");
     try {
@@ -122,7 +123,7 @@ final class RecentSession implements Runnable {
       log.warn("the source of recent entries was interrupted, and ends");
       Thread.currentThread().interrupt();
     }
-    log.info("no longer ingesting from {}", tables.files());
+    log.info("no longer {} from {}", activity, tables.files());
   }
 
   private long pause(long now) {
@@ -181,7 +182,9 @@ final class RecentSession implements Runnable {
     silence.looked(newClients, System.nanoTime());
     newClients = 0;
     pace = schedule.pace();
-    expiry.tick(looked, System.nanoTime());
+    if (!reporter.isStandby()) {
+      expiry.tick(looked, System.nanoTime());
+    }
     reporter.confirm();
     writeBackWanted |= presence.cameBack();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
@@ -280,7 +283,10 @@ final class RecentSession implements Runnable {
     TableChanges changes = new TableChanges(table, reading, tables.clock(), reporter);
     try {
       boolean changed;
-      if (compare) {
+      if (reporter.isStandby()) {
+        changed = changes.reportPackets();
+        looked.add(table.name());
+      } else if (compare) {
         changed = changes.compare(!looked.contains(table.name()));
         looked.add(table.name());
         uncompared.remove(table.name());

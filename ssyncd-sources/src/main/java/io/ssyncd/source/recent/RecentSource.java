@@ -3,9 +3,11 @@ package io.ssyncd.source.recent;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.StandbyAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -32,6 +34,7 @@ public final class RecentSource implements SessionSource {
   private final ConntrackEvents newFlows;
   private final SilentConntrack silence;
   private volatile @Nullable RecentSession session;
+  private volatile boolean standby;
 
   /** A source that is not started yet. */
   public RecentSource(KernelTables tables) {
@@ -47,8 +50,24 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
+    run(new RecentSession(tables, intake, health, writeBack, silence), false);
+  }
+
+  @Override
+  public boolean supportsStandby() {
+    return true;
+  }
+
+  /** The counters and warnings of the source describe ingesting, so standby mode has its own. */
+  @Override
+  public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
+    Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
+    run(new RecentSession(tables, packets, new SourceHealth(), new WriteBack(), silence), true);
+  }
+
+  private void run(RecentSession started, boolean inStandby) {
     stop();
-    RecentSession started = new RecentSession(tables, intake, health, writeBack, silence);
+    standby = inStandby;
     session = started;
     Thread thread = new Thread(started, "recent-source");
     thread.setDaemon(true);
@@ -133,7 +152,7 @@ public final class RecentSource implements SessionSource {
   @Override
   public SourceStatus status() {
     // A stopped source does not look: what was wrong when it last did may be over.
-    boolean stopped = session == null;
+    boolean stopped = session == null || standby;
     return new SourceStatus(
         stopped ? areThere() : health.connected(),
         health.events(),

@@ -132,6 +132,35 @@ final class TableChanges {
   }
 
   /**
+   * Reports the rows that packets created or refreshed, in standby mode.
+   *
+   * @return whether anything was reported
+   * @throws IOException if stamps cannot be translated
+   */
+  boolean reportPackets() throws IOException, InterruptedException {
+    if (reading.whole() && !table.isTruth()) {
+      reading.absent().forEach(gone -> table.rows.remove(gone.row.address()));
+    }
+    boolean changed = false;
+    for (RecentRow row : reading.news()) {
+      KnownRow known = table.rows.get(row.address());
+      // A row that was only ever written has a TTL of 0.
+      if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
+        continue;
+      }
+      RecentEntry entry = entry(known, row);
+      if (!(reporter.table().get(entry.key()) instanceof RecentEntry held) || newer(entry, held)) {
+        if (!reporter.put(entry)) {
+          return changed;
+        }
+        changed = true;
+      }
+      know(row);
+    }
+    return changed;
+  }
+
+  /**
    * Somebody took them out of the table, or a rule did, or newer ones. They are known until the
    * cluster has let go of them, so that no write meanwhile takes them for missing.
    */

@@ -63,6 +63,7 @@ final class DependencyRules {
           "io.ssyncd.node.ingest",
           "io.ssyncd.node.clock",
           "io.ssyncd.node.feed",
+          "io.ssyncd.node.merge",
           "io.ssyncd.node.leader",
           "io.ssyncd.node.admin",
           "io.ssyncd.node.status",

@@ -1,0 +1,138 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.Backoff;
+import io.ssyncd.node.base.Cause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes merged records into one sink of the leader, whether or not its source is ingesting. One
+ * write runs at a time, followed by a pause of the same length. Lives for one term, on the node's
+ * thread.
+ */
+final class MergedWrites {
+  private static final Logger log = LoggerFactory.getLogger(MergedWrites.class);
+
+  private final LocalFeed local;
+  private final LeaderTerm leaderTerm;
+  private final TableView table;
+  private final NodeLoop loop;
+  private final Backoff retry;
+  private final BooleanSupplier filled;
+
+  private Set<SessionKey> pending = new HashSet<>();
+  private boolean busy;
+  private boolean failing;
+
+  /**
+   * @param table as the sink is to see it
+   * @param filled whether the write of the whole table has ended
+   */
+  MergedWrites(
+      LocalFeed local,
+      LeaderTerm leaderTerm,
+      TableView table,
+      NodeLoop loop,
+      Backoff retry,
+      BooleanSupplier filled) {
+    this.local = local;
+    this.leaderTerm = leaderTerm;
+    this.table = table;
+    this.loop = loop;
+    this.retry = retry;
+    this.filled = filled;
+  }
+
+  /** Whether the leader must refuse further merges until the sink has caught up. */
+  boolean isFull() {
+    return pending.size() >= FeedIntake.MAX_KEYS;
+  }
+
+  /** Queues those of the records that belong into this sink. */
+  void add(List<SessionRecord> merged) {
+    for (SessionRecord record : merged) {
+      if (local.writes(record.key().scope())) {
+        pending.add(record.key());
+      }
+    }
+    flush();
+  }
+
+  /** Starts a write if records are pending and the sink is free. */
+  void flush() {
+    if (busy || pending.isEmpty() || !filled.getAsBoolean()) {
+      return;
+    }
+    busy = true;
+    Set<SessionKey> keys = pending;
+    pending = new HashSet<>();
+    var unused =
+        local
+            .run(end -> write(end.sink(), keys))
+            .whenComplete((took, error) -> loop.execute(() -> ended(keys, took, error)));
+  }
+
+  /** Returns how long the write took. */
+  private Duration write(SessionSink sink, Set<SessionKey> keys)
+      throws IOException, InterruptedException {
+    long began = System.nanoTime();
+    try {
+      sink.writeMerged(order(keys), records(keys));
+    } catch (FencedException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    return Duration.ofNanos(System.nanoTime() - began);
+  }
+
+  private WriteOrder order(Set<SessionKey> keys) {
+    Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
+    return WriteOrder.ofServing(table, scopes, leaderTerm);
+  }
+
+  /** Read just before the write, so that a record that was deleted meanwhile is left out. */
+  private List<SessionRecord> records(Set<SessionKey> keys) {
+    return keys.stream().map(table::get).filter(Objects::nonNull).toList();
+  }
+
+  private void ended(Set<SessionKey> keys, @Nullable Duration took, @Nullable Throwable error) {
+    if (took == null) {
+      pending.addAll(keys);
+    } else {
+      retry.reset();
+    }
+    if (error != null && !failing && !leaderTerm.isOver()) {
+      log.warn(
+          "{}: {} merged sessions could not be written and will be retried: {}",
+          local.feed(),
+          keys.size(),
+          Cause.text(Cause.of(error)));
+    }
+    failing = error != null;
+    NodeLoop.Timer unused =
+        loop.schedule(
+            took == null ? retry.next() : took,
+            () -> {
+              busy = false;
+              flush();
+            });
+  }
+}

@@ -1,0 +1,150 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.node.base.Backoff;
+import io.ssyncd.node.base.Cause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the pending records of one feed to the leader. One request is in flight at a time, and a
+ * record stays queued until a leader acknowledges it. Confined to one thread.
+ */
+final class Forwarder {
+  /** A new leader is ready for merges a few milliseconds after its election. */
+  private static final Duration RETRY = Duration.ofMillis(10);
+
+  private static final Duration RETRY_MOST = Duration.ofSeconds(2);
+  private static final Logger log = LoggerFactory.getLogger(Forwarder.class);
+
+  private final String name;
+  private final FeedQueue queue;
+  private final NodeLoop thread;
+  private final BiFunction<String, byte[], CompletableFuture<byte[]>> ask;
+  private final LongSupplier aheadMs;
+  private final Runnable wake;
+  private final Backoff retry = new Backoff(RETRY, RETRY_MOST);
+
+  private @Nullable String leader;
+
+  /** Numbers the requests, so that a late response of an earlier leader is ignored. */
+  private long request;
+
+  /** Whether a request is in flight, or the pause after a refusal lasts. */
+  private boolean busy;
+
+  private boolean failureLogged;
+
+  /**
+   * @param ask sends a request to a member, which may be this one
+   * @param aheadMs how far the clock of the table's records is ahead of this host's
+   * @param wake has {@link #send} called soon
+   */
+  Forwarder(
+      String name,
+      FeedQueue queue,
+      NodeLoop thread,
+      BiFunction<String, byte[], CompletableFuture<byte[]>> ask,
+      LongSupplier aheadMs,
+      Runnable wake) {
+    this.name = name;
+    this.queue = queue;
+    this.thread = thread;
+    this.ask = ask;
+    this.aheadMs = aheadMs;
+    this.wake = wake;
+  }
+
+  FeedQueue queue() {
+    return queue;
+  }
+
+  /** Sends the next request if one is due. A new leader does not wait for the old one's timeout. */
+  void send(String to) {
+    if (!to.equals(leader)) {
+      leader = to;
+      request++;
+      busy = false;
+      failureLogged = false;
+      retry.reset();
+    }
+    if (busy || queue.pending().size() == 0) {
+      return;
+    }
+    BatchBuilder batch = new BatchBuilder();
+    List<SessionRecord> records = fill(batch);
+    if (records.isEmpty()) {
+      return;
+    }
+    busy = true;
+    long number = ++request;
+    var unused =
+        ask.apply(to, MergeCodec.request(batch))
+            .whenComplete(
+                (response, error) ->
+                    thread.execute(() -> responded(number, records, response, error)));
+  }
+
+  private List<SessionRecord> fill(BatchBuilder batch) {
+    long ahead = aheadMs.getAsLong();
+    List<SessionRecord> taken = new ArrayList<>();
+    for (SessionRecord record : queue.pending().peek(EntryCodec.MAX_MUTATIONS)) {
+      try {
+        if (!batch.add(new Mutation.Put(record.later(ahead)))) {
+          break;
+        }
+        taken.add(record);
+      } catch (IllegalArgumentException e) {
+        queue.pending().remove(record);
+        log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
+      }
+    }
+    return taken;
+  }
+
+  private void responded(
+      long number,
+      List<SessionRecord> records,
+      byte @Nullable [] response,
+      @Nullable Throwable error) {
+    if (number != request) {
+      return;
+    }
+    if (response != null && MergeCodec.isMerged(response)) {
+      queue.acknowledged(records);
+      retry.reset();
+      resume(number);
+      return;
+    }
+    queue.refused();
+    if (error != null && !failureLogged) {
+      failureLogged = true;
+      log.info(
+          "{}: Leader {} is unreachable or runs a release that cannot merge sessions. {} sessions"
+              + " stay queued for a retry. Cause: {}",
+          name,
+          leader,
+          queue.pending().size(),
+          Cause.text(Cause.of(error)));
+    }
+    NodeLoop.Timer unused = thread.schedule(retry.next(), () -> resume(number));
+  }
+
+  private void resume(long number) {
+    if (number == request) {
+      busy = false;
+      wake.run();
+    }
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The merge request and its response, as sent with {@link io.ssyncd.log.ReplicatedLog#ask}. A 1.0.0
+ * member refuses the request as a table comparison of an unknown version.
+ *
+ * <pre>
+ * request:  127 u8 | a batch entry that contains only puts; its ingester, epoch and sequence are
+ *           not used
+ * response: 1 u8 if every record was merged or has lost, 0 u8 if the sender must retry
+ * </pre>
+ */
+final class MergeCodec {
+  /** Below the codes of services, and far above the version of table comparisons. */
+  private static final byte TAG = 127;
+
+  private MergeCodec() {}
+
+  static boolean isRequest(byte[] question) {
+    return question.length > 0 && question[0] == TAG;
+  }
+
+  static byte[] request(BatchBuilder puts) {
+    byte[] batch = puts.encode("-", 1, 1);
+    return ByteBuffer.allocate(1 + batch.length).put(TAG).put(batch).array();
+  }
+
+  static List<SessionRecord> records(byte[] request) throws MalformedEntryException {
+    Entry entry = EntryCodec.decode(Arrays.copyOfRange(request, 1, request.length));
+    if (!(entry instanceof Entry.Batch batch)) {
+      throw new MalformedEntryException(0, "a merge request must contain a batch");
+    }
+    List<SessionRecord> records = new ArrayList<>();
+    for (Mutation mutation : batch.mutations()) {
+      if (!(mutation instanceof Mutation.Put put)) {
+        throw new MalformedEntryException(0, "a merge request must not delete records");
+      }
+      records.add(put.session());
+    }
+    return records;
+  }
+
+  static byte[] response(boolean merged) {
+    return new byte[] {(byte) (merged ? 1 : 0)};
+  }
+
+  static boolean isMerged(byte[] response) {
+    return response.length > 0 && response[0] == 1;
+  }
+}

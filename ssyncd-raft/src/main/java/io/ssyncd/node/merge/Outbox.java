@@ -1,0 +1,94 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/** A bounded queue that keeps the latest record of each key. Thread-safe. */
+final class Outbox {
+  static final int MAX_KEYS = 262_144;
+  static final long MAX_BYTES = 48L * 1024 * 1024;
+
+  /** An estimate of the heap that a queued record needs beyond its encoded size. */
+  private static final long OVERHEAD = 160;
+
+  private final int maxKeys;
+  private final Map<SessionKey, SessionRecord> records = new LinkedHashMap<>();
+  private long bytes;
+  private long overflows;
+
+  Outbox(int maxKeys) {
+    this.maxKeys = maxKeys;
+  }
+
+  /** Returns false if the queue is full and the record was dropped. */
+  synchronized boolean put(SessionRecord record) {
+    SessionRecord before = records.get(record.key());
+    long growth = weight(record) - (before == null ? 0 : weight(before));
+    if ((before == null && records.size() >= maxKeys) || bytes + growth > MAX_BYTES) {
+      overflows++;
+      return false;
+    }
+    records.put(record.key(), record);
+    bytes += growth;
+    return true;
+  }
+
+  /** The same, but a queued record that is at least as new stays. */
+  synchronized boolean putIfNewer(SessionRecord record) {
+    SessionRecord queued = records.get(record.key());
+    return (queued != null && queued.usedMs() >= record.usedMs()) || put(record);
+  }
+
+  /** The oldest records, which stay queued. */
+  synchronized List<SessionRecord> peek(int most) {
+    return records.values().stream().limit(most).toList();
+  }
+
+  /** Removes a record, unless another one has replaced it. */
+  synchronized void remove(SessionRecord record) {
+    if (records.remove(record.key(), record)) {
+      bytes -= weight(record);
+    }
+  }
+
+  /** Removes and returns the records that pass a test, which must be quick. */
+  synchronized List<SessionRecord> take(Predicate<SessionRecord> test) {
+    List<SessionRecord> taken = new ArrayList<>();
+    for (Iterator<SessionRecord> each = records.values().iterator(); each.hasNext(); ) {
+      SessionRecord record = each.next();
+      if (test.test(record)) {
+        each.remove();
+        bytes -= weight(record);
+        taken.add(record);
+      }
+    }
+    return taken;
+  }
+
+  /** Removes the record of a key if it was last used at that time or earlier. */
+  synchronized void removeUpTo(SessionKey key, long usedMs) {
+    SessionRecord queued = records.get(key);
+    if (queued != null && queued.usedMs() <= usedMs) {
+      remove(queued);
+    }
+  }
+
+  synchronized int size() {
+    return records.size();
+  }
+
+  synchronized long overflows() {
+    return overflows;
+  }
+
+  private static long weight(SessionRecord record) {
+    return OVERHEAD + RecordCodec.size(record);
+  }
+}

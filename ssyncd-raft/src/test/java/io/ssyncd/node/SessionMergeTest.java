@@ -1,0 +1,279 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Sessions that are made on a member that does not ingest reach the cluster. */
+class SessionMergeTest {
+  private static final InetAddress VIP = InetAddress.getLoopbackAddress();
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void make() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, Feed.RECENT);
+    for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
+      cluster.feeds.forEach(feed -> host.prepare(feed).supportsStandby = true);
+    }
+  }
+
+  @AfterEach
+  void end() {
+    cluster.close();
+  }
+
+  private static void until(Callable<Boolean> condition) {
+    await().atMost(PATIENCE).pollInterval(Duration.ofMillis(2)).until(condition);
+  }
+
+  private void start() throws Exception {
+    cluster.startAll();
+    cluster.nodes.keySet().forEach(name -> until(() -> cluster.f1(name).standby != null));
+  }
+
+  private void startLedByA() throws Exception {
+    start();
+    cluster.lead("a");
+  }
+
+  /** Member a leads without the VIP, which b holds. */
+  private void startWithVipOnB() throws Exception {
+    cluster.vip = List.of(VIP);
+    cluster.addresses.get("b").add(VIP);
+    cluster.log.refuseTransfers(true);
+    start();
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.VERIFIED);
+  }
+
+  private static HttpSession onBackend(String key, int backend, long usedMs) {
+    return new HttpSession(session(key, 0).key(), backend, Bytes.utf8("10.0.0.1"), usedMs);
+  }
+
+  private SessionRecord held(String member, String key) {
+    return cluster.node(member).table().get(session(key, 0).key());
+  }
+
+  private long queued(String member) {
+    return cluster.node(member).status().queues().stream()
+        .filter(queue -> queue.name().equals("forward " + F1))
+        .findFirst()
+        .orElseThrow()
+        .depth();
+  }
+
+  private double figure(String member, String name) {
+    return cluster.node(member).status().feeds().stream()
+        .flatMap(feed -> feed.figures().stream())
+        .filter(figure -> figure.name().equals(name))
+        .mapToDouble(Figure::value)
+        .sum();
+  }
+
+  @Test
+  void aFollowersSessionReachesEveryTableAndTheSinkOfAnIngestingLeader() throws Exception {
+    startLedByA();
+    cluster.f1("b").see(session("k", 5));
+
+    cluster.awaitCounts(1);
+    until(() -> cluster.f1("a").process.size() == 1);
+    until(() -> figure("b", "sessions_forwarded") == 1 && queued("b") == 0);
+    assertThat(cluster.f1("a").orders).last().matches(WriteOrder::serving);
+    assertThat(cluster.f1("a").count("start")).as("the source was not interrupted").isEqualTo(1);
+  }
+
+  @Test
+  void aLeaderWithoutTheVipWritesMergedRecordsOfEveryKind() throws Exception {
+    startWithVipOnB();
+    ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
+    until(() -> kernel.standby != null);
+    kernel.see(new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
+    cluster.f1("b").see(session("k", 5));
+
+    until(() -> cluster.f1("a").process.size() == 1);
+    until(() -> cluster.endpoint("a", Feed.RECENT).process.size() == 1);
+    assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
+    assertThat(cluster.endpoint("c", Feed.RECENT).events)
+        .as("a member without the VIP does not poll its kernel")
+        .doesNotContain("standby");
+  }
+
+  @Test
+  void sessionsOfAMemberWithoutTheVipAreDiscarded() throws Exception {
+    startWithVipOnB();
+    cluster.f1("c").see(session("health-check", 5));
+
+    until(() -> figure("c", "sessions_without_vip") == 1);
+    assertThat(queued("c")).isZero();
+    assertThat(held("a", "health-check")).isNull();
+  }
+
+  @Test
+  void aSessionThatIsReportedAfterTheVipLeftIsStillForwarded() throws Exception {
+    long before = System.currentTimeMillis();
+    startWithVipOnB();
+    cluster.f1("b").see(session("first", before));
+    cluster.awaitCounts(1);
+    cluster.addresses.get("b").clear();
+    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+
+    cluster.f1("b").see(session("late", before));
+    cluster.awaitCounts(2);
+  }
+
+  @Test
+  void sessionsSurviveASplitAndTheNewerOneWins() throws Exception {
+    startLedByA();
+    cluster.log.cut("b");
+    cluster.f1("b").see(onBackend("older", 1, 1_000));
+    cluster.f1("b").see(onBackend("tie", 1, 2_000));
+    cluster.f1("b").see(onBackend("newer", 1, 3_000));
+    cluster.f1("b").see(onBackend("only-here", 1, 1_000));
+    for (String key : List.of("older", "tie", "newer")) {
+      cluster.f1("a").see(onBackend(key, 0, 2_000));
+    }
+    cluster.awaitCount("a", 3);
+    until(() -> queued("b") == 4);
+
+    cluster.log.heal("b");
+    until(() -> queued("b") == 0);
+    cluster.awaitCounts(4);
+    assertThat(held("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
+    assertThat(held("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
+    assertThat(held("a", "newer")).isEqualTo(onBackend("newer", 1, 3_000));
+  }
+
+  @Test
+  void aClearOrPurgeDuringASplitIsNotUndone() throws Exception {
+    startLedByA();
+    cluster.f1("a").see(session("purged", 1_000));
+    cluster.awaitCounts(1);
+    cluster.log.cut("b");
+    cluster.f1("b").see(session("purged", 2_000));
+    until(() -> queued("b") == 1);
+    assertThat(cluster.node("a").purge(record -> true, false)).isNotNull();
+    cluster.log.heal("b");
+    until(() -> queued("b") == 0);
+    assertThat(held("a", "purged")).isNull();
+
+    cluster.log.cut("b");
+    cluster.f1("b").see(session("cleared", System.currentTimeMillis()));
+    cluster.f1("b").see(session("used-later", System.currentTimeMillis() + 3_600_000));
+    until(() -> queued("b") == 2);
+    cluster.node("a").clear(Kind.HTTP, null).get(30, TimeUnit.SECONDS);
+    cluster.log.heal("b");
+    until(() -> queued("b") == 0);
+    assertThat(held("a", "cleared")).isNull();
+    assertThat(held("a", "used-later")).isNotNull();
+  }
+
+  @Test
+  void changesThatADeposedLeaderDidNotCommitReachItsSuccessor() throws Exception {
+    startLedByA();
+    cluster.log.loseProposals("a", Integer.MAX_VALUE);
+    cluster.f1("a").see(session("in-flight", 5));
+    cluster.f1("a").see(session("queued", 5));
+
+    cluster.lead("b");
+    cluster.awaitCounts(2);
+    until(() -> cluster.f1("b").process.size() == 2);
+  }
+
+  @Test
+  void sessionsThatALeaderMakesWhileItIsRefilledAreCommittedAtOnce() throws Exception {
+    startLedByA();
+    ScriptedEndpoint pound = cluster.f1("a");
+    pound.gate = new CountDownLatch(1);
+    pound.restart();
+    until(() -> pound.writing.get() == 1 && pound.standby != null);
+
+    pound.see(session("during-refill", 5));
+    cluster.awaitCounts(1);
+    assertThat(pound.writing).hasValue(1);
+  }
+
+  @Test
+  void aFailedWriteOfMergedRecordsIsRetried() throws Exception {
+    startLedByA();
+    cluster.f1("a").failures.set(3);
+    cluster.f1("b").see(session("k", 5));
+
+    until(() -> cluster.f1("a").process.size() == 1);
+    assertThat(cluster.f1("a").failures).hasValue(0);
+  }
+
+  @Test
+  void sessionsWaitWhileTheLeaderCannotMerge() throws Exception {
+    startLedByA();
+    AtomicInteger refusals = new AtomicInteger();
+    cluster
+        .logs
+        .get("a")
+        .answer(
+            (from, question) -> {
+              refusals.incrementAndGet();
+              return CompletableFuture.failedFuture(
+                  new IllegalArgumentException("a question of version " + question[0]));
+            });
+    cluster.f1("b").see(session("k", 5));
+    until(() -> refusals.get() >= 2);
+    assertThat(queued("b")).isEqualTo(1);
+
+    cluster.lead("c");
+    cluster.awaitCounts(1);
+  }
+
+  @Test
+  void aSourceWithoutStandbyModeRunsOnTheLeaderOnly() throws Exception {
+    cluster.hosts.get("b").prepare(F1).supportsStandby = false;
+    cluster.startAll();
+    cluster.lead("b");
+    cluster.lead("a");
+    cluster.awaitState("b", NodeState.FOLLOWER);
+
+    assertThat(cluster.f1("b").events).containsSubsequence("start", "stop");
+    assertThat(cluster.f1("b").events).doesNotContain("standby");
+  }
+
+  @Test
+  void aFollowerThatHoldsTheVipIsKeptCurrent() throws Exception {
+    cluster.materialise =
+        new NodeConfig.Materialise(
+            Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100);
+    cluster.addresses.get("c").add(VIP);
+    startWithVipOnB();
+    cluster.f1("c").see(session("k", 5));
+
+    until(() -> cluster.f1("b").process.size() == 1);
+    assertThat(cluster.f1("b").orders).last().matches(WriteOrder::serving);
+    assertThat(cluster.warned("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+  }
+}

@@ -1,0 +1,49 @@
+package io.ssyncd.node.merge;
+
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class MergeCodecTest {
+  private static byte[] request(Mutation mutation) {
+    BatchBuilder batch = new BatchBuilder();
+    assertThat(batch.add(mutation)).isTrue();
+    return MergeCodec.request(batch);
+  }
+
+  @Test
+  void recordsSurviveTheRoundTrip() throws Exception {
+    byte[] request = request(new Mutation.Put(session("k", 5)));
+    assertThat(MergeCodec.isRequest(request)).isTrue();
+    assertThat(MergeCodec.records(request)).containsExactly(session("k", 5));
+  }
+
+  @Test
+  void aRequestCannotDeleteOrClear() {
+    for (Mutation mutation :
+        List.of(
+            new Mutation.Delete(session("k", 5).key()),
+            new Mutation.ClearScope(Scope.farm("f1")))) {
+      assertThatThrownBy(() -> MergeCodec.records(request(mutation)))
+          .isInstanceOf(MalformedEntryException.class)
+          .hasMessageContaining("must not delete");
+    }
+  }
+
+  @Test
+  void everyTruncatedRequestIsRefused() {
+    byte[] request = request(new Mutation.Put(session("k", 5)));
+    for (int length = 1; length < request.length; length++) {
+      byte[] cut = Arrays.copyOf(request, length);
+      assertThatThrownBy(() -> MergeCodec.records(cut)).isInstanceOf(MalformedEntryException.class);
+    }
+  }
+}

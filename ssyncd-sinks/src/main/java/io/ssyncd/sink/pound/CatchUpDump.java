@@ -1,0 +1,112 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundLink;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Requests the dump that recovers the events which Pound dropped while it was written. Frequent
+ * dumps under load have crashed Pound 2.8a.15, and a dump delays the next write. One dump therefore
+ * covers a burst of writes, and dumps become rarer while the writes continue. Thread-safe.
+ */
+final class CatchUpDump {
+  /** A burst is over after this time without a write. */
+  private static final long BURST_END_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The first dump of a burst is not put off for longer. */
+  private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+  private static final long FIRST_SPACING_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long LONGEST_SPACING_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** After this time without a write, the spacing starts again at its shortest. */
+  private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final long POLL_MS = 100;
+  private static final Logger log = LoggerFactory.getLogger(CatchUpDump.class);
+
+  private final PoundLink link;
+  private final Lock writing;
+
+  /** The connection that awaits a dump; null if none does, and then no poll is scheduled. */
+  private @Nullable PoundConnection owed;
+
+  private long firstWriteNanos;
+  private long lastWriteNanos = System.nanoTime() - CALM_NANOS;
+  private long notBeforeNanos;
+  private long spacingNanos;
+
+  /**
+   * @param writing held during each write
+   */
+  CatchUpDump(PoundLink link, Lock writing) {
+    this.link = link;
+    this.writing = writing;
+  }
+
+  /** A write has ended during which Pound may have dropped events. */
+  synchronized void afterWrite(PoundConnection pound) {
+    long now = System.nanoTime();
+    if (now - lastWriteNanos >= CALM_NANOS) {
+      spacingNanos = FIRST_SPACING_NANOS;
+      notBeforeNanos = now;
+    }
+    lastWriteNanos = now;
+    if (owed == null) {
+      firstWriteNanos = now;
+      pollLater();
+    }
+    owed = pound;
+  }
+
+  private void pollLater() {
+    CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
+        .execute(this::poll);
+  }
+
+  private void poll() {
+    if (!writing.tryLock()) {
+      pollLater();
+      return;
+    }
+    try {
+      PoundConnection pound = takeDue();
+      if (pound != null) {
+        var unused = pound.request();
+      }
+    } catch (IOException e) {
+      // The next connection begins with a dump.
+      log.debug("http {}: the dump after a write was not requested", link.config().farm(), e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      writing.unlock();
+    }
+  }
+
+  /** The connection to request a dump on now; null if none is needed, or not yet. */
+  private synchronized @Nullable PoundConnection takeDue() {
+    PoundConnection pound = owed;
+    if (pound == null || pound.isTelling() || !link.isCurrent(pound)) {
+      owed = null;
+      return null;
+    }
+    long now = System.nanoTime();
+    boolean due =
+        now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
+    if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
+      pollLater();
+      return null;
+    }
+    owed = null;
+    notBeforeNanos = now + spacingNanos;
+    spacingNanos = Math.min(2 * spacingNanos, LONGEST_SPACING_NANOS);
+    return pound;
+  }
+}
