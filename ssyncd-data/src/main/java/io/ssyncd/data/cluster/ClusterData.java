@@ -13,14 +13,17 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -118,13 +121,24 @@ public final class ClusterData implements ClusterService, Datasets {
   }
 
   @Override
-  public List<String> lacks() {
-    return sets().view.names().stream()
-        .filter(set -> !member.self().witness() && table.of(set) != null)
-        .filter(
-            set -> !Optional.ofNullable(sets().loops.get(set)).map(SetLoop::isAble).orElse(false))
-        .map(set -> "dataset " + set)
-        .toList();
+  public Map<String, Readiness> readiness() {
+    HostSets host = sets;
+    Map<String, Readiness> subjects = new TreeMap<>();
+    if (host == null || member.self().witness()) {
+      return subjects;
+    }
+    for (String set : host.view.names()) {
+      Catalogue catalogue = table.of(set);
+      SetLoop loop = host.loops.get(set);
+      if (catalogue != null) {
+        subjects.put(
+            "dataset " + set,
+            loop == null
+                ? Readiness.unavailable("it is not in this member's data.sets")
+                : loop.readiness(catalogue));
+      }
+    }
+    return subjects;
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.Writers;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
 import java.time.Duration;
@@ -46,12 +47,14 @@ final class SetLoop {
   private final LocalSet local;
   private final Writers writers;
   private final Thread thread;
+  private final CopyAge age;
   private final BlockingQueue<FutureTask<?>> waiting = new ArrayBlockingQueue<>(MOST_WAITING);
   private final AtomicBoolean due = new AtomicBoolean(true);
   private volatile @Nullable Term term;
   private volatile @Nullable Exception failure;
   private volatile DataDriver.Facts facts = DataDriver.Facts.UNKNOWN;
   private volatile boolean hasData = true;
+  private volatile boolean inspected;
   private volatile boolean ending;
 
   /** It failed to go live here; until it is live anywhere, or leadership would go round. */
@@ -73,6 +76,7 @@ final class SetLoop {
     this.cluster = cluster;
     this.local = local;
     this.writers = writers;
+    this.age = new CopyAge(cluster.config.every());
     this.follower = new Follower(cluster, local);
     this.thread = new Thread(this::run, "data-" + name);
     thread.setDaemon(true);
@@ -116,11 +120,27 @@ final class SetLoop {
     return facts;
   }
 
-  /** Whether it could go live here without a full copy, as far as the last turn has shown. */
-  boolean isAble() {
+  /** Returns whether the set could go live here with current data, as of the last turn. */
+  Readiness readiness(Catalogue catalogue) {
     Exception last = failure;
-    boolean stuck = liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY;
-    return hasData && !unfit && !stuck;
+    Readiness copy;
+    synchronized (age) {
+      copy =
+          age.judge(
+              catalogue, cluster.self, follower.pulled.sum(), last != null, System.nanoTime());
+    }
+    if (!hasData) {
+      return Readiness.unavailable("it has no complete copy");
+    }
+    if (unfit) {
+      return Readiness.unavailable("it failed to go live on this member");
+    }
+    if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
+      return Readiness.unavailable("a process blocks it (data-busy)");
+    }
+    return inspected
+        ? copy
+        : copy.worse(Readiness.catchingUp("its disk has not been inspected yet", 0, Duration.ZERO));
   }
 
   /** Some leader has it live. */
@@ -364,6 +384,8 @@ final class SetLoop {
       hasData = false;
       liveIn = 0;
       throw e;
+    } finally {
+      inspected = true;
     }
   }
 

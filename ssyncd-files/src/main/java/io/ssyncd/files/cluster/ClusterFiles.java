@@ -6,12 +6,14 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
@@ -36,6 +38,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
   private final ScheduledExecutorService loop =
       Executors.newSingleThreadScheduledExecutor(task -> thread(task, "files"));
   private volatile @Nullable HostSets sets;
+  private volatile @Nullable SetReadiness readiness;
   private volatile Runnable news = () -> {};
 
   /**
@@ -80,6 +83,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
     configured.forEach(now::add);
     LeaderLoop leader = new LeaderLoop(now, loop);
     sets = now;
+    readiness = new SetReadiness(now);
     news = leader::turnSoon;
     now.start(leader::soon);
     leader.turnSoon();
@@ -89,6 +93,12 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
   @Override
   public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence unused) {
     return CompletableFuture.completedFuture(null);
+  }
+
+  @Override
+  public Map<String, Readiness> readiness() {
+    SetReadiness started = readiness;
+    return started == null ? Map.of() : started.bySubject(System.nanoTime());
   }
 
   @Override

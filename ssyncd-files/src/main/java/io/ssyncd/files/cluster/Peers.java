@@ -111,7 +111,8 @@ final class Peers {
     return member.self() || heard.containsKey(member.name());
   }
 
-  private SortedMap<String, MemberState> states(ClusterLink.Member member) {
+  /** Returns the sets that a member last reported, by name. */
+  SortedMap<String, MemberState> states(ClusterLink.Member member) {
     Heard last = heard.get(member.name());
     return member.self() ? own.get() : last == null ? Collections.emptySortedMap() : last.states;
   }

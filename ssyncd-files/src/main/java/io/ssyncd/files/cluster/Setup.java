@@ -63,6 +63,11 @@ record Setup(List<Integer> values, String directory) {
         .toList();
   }
 
+  /** Returns whether {@code members} is empty, so that every balancer is meant to hold the set. */
+  boolean isForAllBalancers() {
+    return values.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
+  }
+
   boolean sharesDirectoryWith(Setup other) {
     return !directory.isEmpty() && directory.equals(other.directory);
   }

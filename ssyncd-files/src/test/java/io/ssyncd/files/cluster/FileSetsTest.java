@@ -12,6 +12,7 @@ import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.SetVersion.State;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Bytes;
@@ -45,6 +46,41 @@ class FileSetsTest {
 
   private List<String> warnings(String member) {
     return cluster.sets(member).warnings().stream().map(Warning::code).toList();
+  }
+
+  private void awaitReadiness(String member, String reason) {
+    awaitThat(
+        member + " reports: " + reason,
+        () -> {
+          Readiness now = cluster.sets(member).readiness().get("files " + SET);
+          return now != null
+              && (reason.isEmpty() ? now.equals(Readiness.READY) : now.reason().contains(reason));
+        });
+  }
+
+  @Test
+  void aDifferenceCountsOnlyAfterASecondAndEditsAreDeliberate() throws Exception {
+    begin(false, "a", "b", "w");
+    assertThat(cluster.sets("a").readiness()).as("no version yet").isEmpty();
+    cluster.publish("a", "index", "hello");
+    awaitReadiness("b", "");
+    assertThat(cluster.sets("w").readiness()).isEmpty();
+
+    cluster.host("b").edit("index", "draft");
+    awaitThat("it is said", () -> warnings("b").contains("files-unpublished"));
+    SetReadiness readiness = new SetReadiness(cluster.sets("b").started());
+    long second = Readiness.MAX_DELAY.toNanos();
+    assertThat(readiness.bySubject(0)).containsEntry("files web", Readiness.READY);
+    assertThat(readiness.bySubject(second)).containsEntry("files web", Readiness.READY);
+    awaitThat("it counts", () -> readiness.bySubject(second + 1).get("files web").deliberate());
+  }
+
+  @Test
+  void aBalancerThatForgotASetIsNotReady() throws Exception {
+    cluster = new FilesCluster(directory, false, "a", "b", "c");
+    cluster.hosts.remove("c");
+    cluster.start().publish("a", "index", "hello");
+    awaitReadiness("c", "not in this member's files.sets");
   }
 
   private static RefusedException refusal(CompletableFuture<?> of) {
@@ -349,6 +385,7 @@ class FileSetsTest {
     cluster.restart("c");
     awaitThat("it is said", () -> warnings("a").contains("files-behind"));
     assertThat(tree("c").equal()).isFalse();
+    awaitReadiness("c", "failed to reload");
   }
 
   @Test
@@ -360,6 +397,7 @@ class FileSetsTest {
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
     assertThat(tree("b").equal()).isFalse();
     assertThat(tree("b").text()).contains("out leads out of the set");
+    awaitReadiness("b", "cannot be read");
     assertThat(cluster.sets("a").manifest(SET, "b"))
         .failsWithin(PATIENCE)
         .withThrowableThat()
@@ -430,8 +468,10 @@ class FileSetsTest {
     cluster.restart("c");
     awaitThat("it is said", () -> warnings("a").contains("files-behind"));
     assertThat(cluster.host("c").live()).containsOnlyKeys("index");
+    awaitReadiness("c", "cannot apply");
     cluster.publish("a", "page", "good");
     cluster.awaitEqual(List.of("a", "b", "c"));
+    awaitReadiness("c", "");
   }
 
   @Test

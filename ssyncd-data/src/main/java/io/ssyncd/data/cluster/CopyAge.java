@@ -1,0 +1,89 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether this member's copy of a dataset is no older than {@code data.every} plus one
+ * transfer. It never compares this host's wall clock with the leader's timestamps, so a clock
+ * offset has no effect. Not thread-safe.
+ */
+final class CopyAge {
+  /** Allows for taking a snapshot, and for the pauses before, within and after a transfer. */
+  static final Duration GRACE = Duration.ofSeconds(15);
+
+  private final Duration every;
+
+  /** The leader commits its newest generation once per interval, even if nothing was written. */
+  private @Nullable Generation confirmed;
+
+  private long confirmedNanos;
+
+  /** The generation that this member holds while it waits for a newer one. */
+  private @Nullable GenerationName outdated;
+
+  private long behindNanos;
+  private long pulled;
+  private long progressNanos;
+
+  /** Once a copy is too old, it stays so until a transfer completes. */
+  private boolean tooOld;
+
+  CopyAge(Duration every) {
+    this.every = every;
+  }
+
+  /**
+   * Returns the readiness of a member that could go live. Call it several times a second.
+   *
+   * @param pulledBytes the bytes received so far, which show whether a transfer makes progress
+   * @param failing whether this member's last step failed
+   */
+  Readiness judge(
+      Catalogue catalogue, String self, long pulledBytes, boolean failing, long nowNanos) {
+    Generation newest = catalogue.newest();
+    if (!newest.equals(confirmed) || catalogue.live().equals(self)) {
+      confirmed = newest;
+      confirmedNanos = nowNanos;
+    }
+    Generation held = catalogue.heldBy(self);
+    if (held == null) {
+      outdated = null;
+      return behind("its copy must be resynchronised with the live dataset", failing);
+    }
+    if (!newest.isAfter(held)) {
+      outdated = null;
+      return nowNanos - confirmedNanos > every.plus(GRACE).toNanos()
+          ? Readiness.notReady(
+              "its copy may be out of date, because " + catalogue.live() + " takes no snapshots")
+          : Readiness.READY;
+    }
+    if (!held.name().equals(outdated)) {
+      outdated = held.name();
+      behindNanos = nowNanos;
+      progressNanos = nowNanos;
+      // A single missing generation may have been stamped by another leader's clock.
+      tooOld =
+          newest.name().number() - held.name().number() > 1
+              && newest.currentMs() - held.currentMs() > every.plus(GRACE).toMillis();
+    }
+    if (pulledBytes != pulled) {
+      pulled = pulledBytes;
+      progressNanos = nowNanos;
+    }
+    boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
+    tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
+    return tooOld
+        ? behind("its copy is older than data.every plus one transfer", failing || stalled)
+        : Readiness.READY;
+  }
+
+  private static Readiness behind(String reason, boolean stuck) {
+    return stuck
+        ? Readiness.notReady(reason + ", and the transfer does not succeed")
+        : Readiness.catchingUp(reason, 0, Duration.ZERO);
+  }
+}

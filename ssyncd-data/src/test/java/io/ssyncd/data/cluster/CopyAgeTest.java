@@ -1,0 +1,87 @@
+package io.ssyncd.data.cluster;
+
+import static io.ssyncd.node.Readiness.State.CATCHING_UP;
+import static io.ssyncd.node.Readiness.State.NOT_READY;
+import static io.ssyncd.node.Readiness.State.READY;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Snapshot;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** The copy on b of a set that is live on a, whose clock says 1970. The interval is a minute. */
+class CopyAgeTest {
+  private final CopyAge age = new CopyAge(Duration.ofMinutes(1));
+  private Catalogue catalogue =
+      new Catalogue(7, "a", "id", "", List.of(generation(1, 0)), new TreeMap<>())
+          .reported("b", generation(1, 0), null, 0);
+  private long pulled;
+  private boolean failing;
+
+  private static Generation generation(long number, long currentSeconds) {
+    return new Generation(
+        new Snapshot(new GenerationName(7, number), "id" + number, 0), 0, currentSeconds * 1000, 0);
+  }
+
+  private Readiness.State at(long seconds) {
+    return age.judge(catalogue, "b", pulled, failing, TimeUnit.SECONDS.toNanos(seconds)).state();
+  }
+
+  private void completeTransfer() {
+    catalogue = catalogue.reported("b", catalogue.newest(), null, 0);
+  }
+
+  @Test
+  void anIdleDatasetIsReadyWhileTheLeaderConfirmsIt() {
+    for (int second = 0; second <= 600; second += 60) {
+      catalogue = catalogue.with(generation(1, second));
+      assertThat(at(second)).isEqualTo(READY);
+      assertThat(at(second + 59)).isEqualTo(READY);
+    }
+    assertThat(at(700)).isEqualTo(NOT_READY);
+    assertThat(age.judge(catalogue, "a", 0, false, Long.MAX_VALUE / 2)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void oneTransferMayTakeAsLongAsItMakesProgress() {
+    catalogue = catalogue.with(generation(2, 3600)); // The leader's clock has stepped forward.
+    for (int second = 60; second < 115; second += 5) {
+      pulled++;
+      assertThat(at(second)).isEqualTo(READY);
+    }
+  }
+
+  @Test
+  void aStalledTransferIsNotReadyUntilItCompletes() {
+    catalogue = catalogue.with(generation(2, 60));
+    assertThat(at(60)).isEqualTo(READY);
+    assertThat(at(80)).isEqualTo(NOT_READY);
+    pulled++;
+    assertThat(at(81)).isEqualTo(CATCHING_UP);
+    completeTransfer();
+    assertThat(at(82)).isEqualTo(READY);
+  }
+
+  @Test
+  void transfersThatKeepFailingAreNoProgress() {
+    catalogue = catalogue.with(generation(2, 60));
+    failing = true;
+    assertThat(at(60)).isEqualTo(READY);
+    pulled++;
+    assertThat(at(80)).isEqualTo(NOT_READY);
+  }
+
+  @Test
+  void aMemberThatWasAwayCatchesUp() {
+    catalogue = catalogue.with(generation(30, 1800));
+    assertThat(at(0)).isEqualTo(CATCHING_UP);
+    completeTransfer();
+    assertThat(at(1)).isEqualTo(READY);
+  }
+}

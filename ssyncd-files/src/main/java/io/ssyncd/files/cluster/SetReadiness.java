@@ -1,0 +1,95 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.SetVersion;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Reports for each file set whether this member holds the live version. The reasons contain neither
+ * file names nor the output of programs, because they appear on the status page. Thread-safe.
+ */
+final class SetReadiness {
+  /** Since when this member has differed from the cluster while it held {@code version}. */
+  private record Lag(long version, boolean deliberate, long sinceNanos) {}
+
+  private final HostSets sets;
+  private final Map<String, Lag> lags = new HashMap<>();
+
+  SetReadiness(HostSets sets) {
+    this.sets = sets;
+  }
+
+  /** A difference is reported only after {@link Readiness#MAX_DELAY}, as each edit causes one. */
+  synchronized Map<String, Readiness> bySubject(long nowNanos) {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    for (LocalSet local : sets.all().values()) {
+      SetVersion current = sets.shared().table().of(local.name()).current();
+      if (current == null) {
+        continue;
+      }
+      MemberState state = local.state();
+      Readiness found = judge(local, state, current.number());
+      Lag lag = lags.get(local.name());
+      if (found.equals(Readiness.READY)) {
+        lags.remove(local.name());
+      } else if (lag == null
+          || lag.version() != state.live()
+          || lag.deliberate() != found.deliberate()) {
+        lags.put(local.name(), new Lag(state.live(), found.deliberate(), nowNanos));
+        found = Readiness.READY;
+      } else if (nowNanos - lag.sinceNanos() <= Readiness.MAX_DELAY.toNanos()) {
+        found = Readiness.READY;
+      }
+      subjects.put("files " + local.name(), found);
+    }
+    for (String name : forgottenSets()) {
+      subjects.put("files " + name, Readiness.notReady("it is not in this member's files.sets"));
+    }
+    return subjects;
+  }
+
+  /** Returns the sets that another member configures for all balancers, but this one lacks. */
+  private Set<String> forgottenSets() {
+    List<ClusterLink.Member> balancers = Peers.members(sets.shared().link(), null);
+    if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
+      return Set.of();
+    }
+    return balancers.stream()
+        .filter(member -> !member.self() && member.reachable())
+        .flatMap(member -> sets.peers().states(member).entrySet().stream())
+        .filter(set -> sets.find(set.getKey()) == null && set.getValue().live() != 0)
+        .filter(set -> set.getValue().setup().isForAllBalancers())
+        .map(Map.Entry::getKey)
+        .collect(Collectors.toSet());
+  }
+
+  private static Readiness judge(LocalSet local, MemberState state, long current) {
+    if (!local.unreadable().isEmpty()) {
+      return Readiness.notReady(
+          local.isGone() ? "its directory is missing" : "its files cannot be read");
+    }
+    if (state.live() != current) {
+      return state.text().isEmpty()
+          ? Readiness.catchingUp("version " + current + " is being applied", 0, Duration.ZERO)
+          : Readiness.notReady(
+              "it cannot apply version " + current + "; see ssyncdctl files status");
+    }
+    if (state.reloaded().is(current, Progress.State.REFUSED)) {
+      return Readiness.notReady("its service failed to reload version " + current);
+    }
+    if (local.edits().reason() == RefusedException.Reason.SHRUNK) {
+      return Readiness.notReady("many of its files were deleted");
+    }
+    return state.whole() || state.digest() == null
+        ? Readiness.READY
+        : Readiness.notReady("its files have edits that are not published").asDeliberate();
+  }
+}
