@@ -8,6 +8,7 @@ import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -63,6 +64,9 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   volatile boolean deaf;
   volatile boolean unwritten;
   volatile @Nullable Warning unprepared;
+
+  /** Its own verdict; null for an endpoint that predates the readiness model. */
+  volatile @Nullable Readiness readiness;
 
   /** What of another kind its sink writes, too. */
   volatile Set<Scope> takesIn = Set.of();
@@ -150,6 +154,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public Optional<Warning> unprepared() {
     return Optional.ofNullable(unprepared);
+  }
+
+  @Override
+  public Optional<Readiness> readiness(TableView table) {
+    return Optional.ofNullable(readiness);
   }
 
   @Override

@@ -246,6 +246,7 @@ public final class LeaderFeed {
       return;
     }
     local.stopSource();
+    local.backlog().lostContents();
     phase = Phase.RETRYING;
     Duration pause = replacements.pause(System.nanoTime());
     log.info("{}: its process was replaced; the table is written into the new one", feed());

@@ -203,6 +203,9 @@ public final class LocalFeed {
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
+    if (isUnwritten()) {
+      backlog.lostContents();
+    }
     Backlog.Write write = backlog.started(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));

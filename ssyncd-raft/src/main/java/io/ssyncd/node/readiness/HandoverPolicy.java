@@ -6,19 +6,18 @@ import io.ssyncd.node.Readiness.Impact;
 import io.ssyncd.node.base.Backoff;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 
 /**
  * Decides when a leader that is not ready hands leadership to a better member. One thread uses it,
  * and all times are those of {@link System#nanoTime}.
  *
- * <p>Leadership settles for two reasons. While readiness is constant, each handover goes to a
- * strictly better member ({@link Ranking#isBetter}). A problem that leadership itself causes would
- * follow the leader around the cluster instead, so a member gives up leadership for it at most
- * {@value #MAX_FUTILE_HANDOVERS} times in a row.
+ * <p>Leadership settles for two reasons. While readiness does not depend on the role, each handover
+ * goes to a strictly better member ({@link Ranking#isBetter}). A problem that leadership itself
+ * causes would follow the leader around the cluster instead. So after a problem has ended with the
+ * leadership {@value #MAX_FUTILE_HANDOVERS} times in a row, the member judges that subject as it
+ * was while it followed.
  */
 public final class HandoverPolicy {
 
@@ -36,19 +35,24 @@ public final class HandoverPolicy {
   /** The current problems of this member, by subject. */
   private final Map<String, Problem> problems = new HashMap<>();
 
-  /** By subject, how many handovers in a row were futile: the problem ended with the leadership. */
-  private final Map<String, Integer> futileHandovers = new HashMap<>();
+  /** The subjects whose problems ended or shrank when this member last stepped down. */
+  private final Map<String, Futile> futile = new HashMap<>();
 
-  /** The subjects that caused the last handover, until it is known whether it was futile. */
-  private final Set<String> causes = new HashSet<>();
+  /** The problems at the last handover, until it is known whether they ended with it. */
+  private final Map<String, Problem> atHandover = new HashMap<>();
 
+  /** This member's readiness, without the problems that leadership causes. */
   private MemberReadiness own = MemberReadiness.of(Map.of());
+
   private boolean leads;
   private long roleNanos;
   private long problemNanos;
   private long nowNanos;
 
   private record Problem(int level, long sinceNanos) {}
+
+  /** How often in a row a problem of this level became {@code asFollower} after a handover. */
+  private record Futile(int level, int times, Readiness asFollower) {}
 
   /**
    * Creates the policy of a member without problems.
@@ -91,23 +95,36 @@ public final class HandoverPolicy {
       pause.reset();
     }
     if (leads && now - roleNanos >= STABLE.toNanos()) {
-      causes.retainAll(problems.keySet());
-      futileHandovers.keySet().retainAll(problems.keySet());
+      atHandover.clear();
+      futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
       countFutileHandovers();
     }
+    futile.forEach(
+        (subject, its) -> {
+          Problem problem = problems.get(subject);
+          if (its.times() >= MAX_FUTILE_HANDOVERS
+              && problem != null
+              && problem.level() == its.level()
+              && leads
+              && problem.sinceNanos() - roleNanos >= 0) {
+            own = own.with(subject, its.asFollower());
+          }
+        });
   }
 
   private void countFutileHandovers() {
-    for (String subject : causes) {
-      if (problems.containsKey(subject)) {
-        futileHandovers.remove(subject);
-      } else {
-        futileHandovers.merge(subject, 1, Integer::sum);
-      }
-    }
-    causes.clear();
+    atHandover.forEach(
+        (subject, before) -> {
+          Problem now = problems.get(subject);
+          Futile earlier = futile.remove(subject);
+          if (now == null || now.level() < before.level()) {
+            int times = earlier == null || earlier.level() != before.level() ? 0 : earlier.times();
+            futile.put(subject, new Futile(before.level(), times + 1, own.get(subject)));
+          }
+        });
+    atHandover.clear();
   }
 
   /** Returns whether this member, as the leader, would eventually hand over to the candidate. */
@@ -134,7 +151,7 @@ public final class HandoverPolicy {
    */
   private boolean yieldsTo(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)
-        && problems.keySet().stream()
+        && own.problems().keySet().stream()
             .filter(subject -> justifiesHandover(subject) && eligible.test(subject))
             .anyMatch(
                 subject -> Ranking.level(candidate.get(subject)) < Ranking.level(own.get(subject)));
@@ -142,20 +159,11 @@ public final class HandoverPolicy {
 
   private boolean justifiesHandover(String subject) {
     Readiness its = own.get(subject);
-    if (futileHandovers.getOrDefault(subject, 0) >= MAX_FUTILE_HANDOVERS && !predates(subject)) {
-      return false;
-    }
     if (!clientsFollow) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
     // A backlog of less than a second is written before a handover would finish.
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
-  }
-
-  /** A problem that this member already had as a follower is not caused by leadership. */
-  private boolean predates(String subject) {
-    Problem problem = problems.get(subject);
-    return !leads || (problem != null && problem.sinceNanos() - roleNanos < 0);
   }
 
   private boolean isSettled(String subject) {
@@ -165,7 +173,7 @@ public final class HandoverPolicy {
 
   /** Records that a handover starts, and returns the pause before the next one. */
   public Duration handoverStarted() {
-    problems.keySet().stream().filter(this::justifiesHandover).forEach(causes::add);
+    atHandover.putAll(problems);
     return pause.next();
   }
 }

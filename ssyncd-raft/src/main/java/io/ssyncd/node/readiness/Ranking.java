@@ -22,10 +22,10 @@ public final class Ranking {
   public static final Comparator<MemberReadiness> MERIT =
       Comparator.<MemberReadiness>comparingInt(member -> problems(member, OUTAGE).size())
           .thenComparingInt(member -> problems(member, LOSS).size())
+          .thenComparingInt(member -> problems(member, DELAY).size())
           // A proxy that refuses old sessions still replicates new ones, and a mute one does not.
           .thenComparingInt(
               member -> select(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
-          .thenComparingInt(member -> problems(member, DELAY).size())
           .thenComparingInt(member -> select(member, its -> level(its) == OUTAGE).size())
           .thenComparingInt(member -> select(member, Readiness::deliberate).size())
           .thenComparingLong(Ranking::estimatedMs)

@@ -1,0 +1,247 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.TransferCheck.Verdict;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Every member knows the readiness of every other, and leadership follows from it. */
+class ClusterReadinessTest {
+  private static final List<String> ALL = List.of("a", "b", "c");
+  private static final String FARM = "http f1";
+  private static final Readiness NO_RULES = Readiness.unavailable("the rules are missing");
+
+  /** At 0.2 ms a session, writing this many takes more than two seconds. */
+  private static final int MANY = 12_000;
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void prepare() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, Feed.RECENT);
+    Duration pause = Duration.ofMillis(10);
+    cluster.materialise =
+        new NodeConfig.Materialise(
+            Set.of(Kind.HTTP, Kind.RECENT),
+            Map.of(),
+            Map.of(Kind.HTTP, pause, Kind.RECENT, pause),
+            100);
+  }
+
+  @AfterEach
+  void end() {
+    cluster.close();
+  }
+
+  private void start(String name, List<Feed> feeds) throws Exception {
+    cluster.feeds = feeds;
+    feeds.forEach(feed -> cluster.hosts.get(name).prepare(feed).readiness = Readiness.READY);
+    cluster.start(name);
+  }
+
+  private void start() throws Exception {
+    for (String name : ALL) {
+      start(name, cluster.feeds);
+    }
+    lead();
+    awaitHealthy();
+  }
+
+  private void lead() {
+    cluster.lead("a");
+    cluster.f1("a").see(session("first", 1));
+    cluster.awaitCounts(1);
+  }
+
+  private void addSessions() {
+    for (int i = 0; i < MANY; i++) {
+      cluster.f1("a").see(session("k" + i, 1));
+    }
+    cluster.awaitCounts(MANY + 1);
+  }
+
+  private MemberReadiness seenBy(String observer, String member) {
+    return cluster.node(observer).status().members().stream()
+        .filter(each -> each.name().equals(member))
+        .findFirst()
+        .orElseThrow()
+        .readiness();
+  }
+
+  private void awaitOnAll(String member, String subject, Predicate<Readiness> expected) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () ->
+                ALL.forEach(
+                    name -> assertThat(seenBy(name, member).get(subject)).matches(expected)));
+  }
+
+  private List<Warning> notReady(String observer) {
+    return cluster.node(observer).status().warnings().stream()
+        .filter(warning -> warning.code().equals("not-ready"))
+        .toList();
+  }
+
+  private void awaitHealthy() {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(() -> ALL.forEach(name -> assertThat(notReady(name)).isEmpty()));
+  }
+
+  @Test
+  void aStandbyWithoutKernelRulesIsNamedEverywhereAndIsNoSuccessor() throws Exception {
+    start();
+    cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
+
+    awaitOnAll("b", "recent", NO_RULES::equals);
+    for (String name : ALL) {
+      assertThat(notReady(name))
+          .extracting(Warning::fields)
+          .containsExactly(
+              Map.of("member", "b", "subject", "recent", "state", "not-ready", "impact", "outage"));
+      assertThat(cluster.node(name).checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+    }
+    assertThat(cluster.node("a").checkTransfer(null))
+        .isEqualTo(new TransferCheck("c", Verdict.PROCEED, ""));
+
+    cluster.endpoint("b", Feed.RECENT).readiness = Readiness.READY;
+    awaitHealthy();
+  }
+
+  @Test
+  void anElectedMemberWithoutKernelRulesHandsOver() throws Exception {
+    start();
+    cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
+    awaitOnAll("b", "recent", NO_RULES::equals);
+
+    cluster.log.crash("a");
+    cluster.log.elect("b");
+
+    cluster.awaitState("c", NodeState.INGESTING);
+    assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void aStandbyWithALargeBacklogIsCatchingUpAndAHandoverWaitsForIt() throws Exception {
+    start();
+    CountDownLatch stalled = new CountDownLatch(1);
+    cluster.f1("b").gate = stalled;
+    addSessions();
+
+    awaitOnAll("b", FARM, its -> its.impact() == Impact.DELAY && its.backlog() >= MANY);
+    assertThat(seenBy("a", "b").get(FARM).estimate()).isGreaterThan(Readiness.MAX_DELAY);
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
+
+    stalled.countDown();
+    awaitHealthy();
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+  }
+
+  @Test
+  void aLeaderThatRefillsItsProxyHandsOverToAFullStandby() throws Exception {
+    start();
+    addSessions();
+    await().atMost(PATIENCE).until(() -> cluster.f1("c").process.size() == MANY + 1);
+    cluster.f1("b").readiness = NO_RULES;
+    awaitOnAll("b", FARM, NO_RULES::equals);
+
+    cluster.f1("a").gate = new CountDownLatch(1);
+    cluster.f1("a").restart();
+
+    cluster.awaitState("c", NodeState.INGESTING);
+    awaitOnAll("a", FARM, its -> its.impact() == Impact.DELAY);
+  }
+
+  @Test
+  void aKindThatIsNotEnabledOnOneMemberIsNotReady() throws Exception {
+    start("a", List.of(F1));
+    start("b", List.of(F1));
+    start("c", List.of(Feed.RECENT));
+    lead();
+
+    awaitOnAll("c", FARM, its -> its.isProblem() && its.reason().contains("http is not enabled"));
+  }
+
+  @Test
+  void aFarmOnOnlySomeHostsIsDeliberate() throws Exception {
+    start("a", List.of(F1, F2));
+    start("b", List.of(F1, F2));
+    start("c", List.of(F2));
+    lead();
+
+    awaitOnAll("c", FARM, its -> its.deliberate() && its.backlog() == 1);
+    awaitHealthy();
+    assertThat(cluster.node("c").checkTransfer("c").verdict()).isEqualTo(Verdict.PROCEED);
+  }
+
+  @Test
+  void writingOnPromotionAndStoppedFeedsAreDeliberate() throws Exception {
+    cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
+    start();
+    addSessions();
+    awaitOnAll("b", FARM, its -> its.deliberate() && its.backlog() == MANY + 1);
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+    awaitHealthy();
+
+    cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get();
+    awaitOnAll("a", FARM, its -> its.deliberate() && its.impact() == Impact.STATE_LOST);
+    awaitHealthy();
+  }
+
+  @Test
+  void aKindThatPromotionLeavesOutIsDeliberate() throws Exception {
+    cluster.order = List.of(Kind.RECENT);
+    start();
+
+    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.STATE_LOST);
+    awaitHealthy();
+  }
+
+  @Test
+  void aProxyThatNeverRanOnAStandbyIsDeliberateButOneThatDiedIsNot() throws Exception {
+    cluster.tracks = false;
+    ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
+    absent.unreachable = true;
+    start();
+    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.OUTAGE);
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+
+    cluster.f1("c").readiness = NO_RULES;
+    cluster.f1("c").unreachable = true;
+    awaitOnAll("c", FARM, NO_RULES::equals);
+  }
+
+  @Test
+  void aPlugInThatPredatesTheModelIsNotJudgedByItsBacklog() throws Exception {
+    start();
+    cluster.f1("b").readiness = null;
+    cluster.f1("b").gate = new CountDownLatch(1);
+    cluster.f1("c").gate = new CountDownLatch(1);
+    addSessions();
+
+    awaitOnAll("c", FARM, its -> its.backlog() >= MANY);
+    assertThat(seenBy("b", "b").state()).isEqualTo(Readiness.State.READY);
+  }
+}

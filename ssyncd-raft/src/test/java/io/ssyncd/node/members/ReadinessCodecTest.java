@@ -1,0 +1,77 @@
+package io.ssyncd.node.members;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.members.FarmHealth.Problem;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class ReadinessCodecTest {
+  private static final MemberReadiness MIXED =
+      MemberReadiness.of(
+          Map.of(
+              "http ready", Readiness.READY,
+              "http filling", Readiness.catchingUp("filling", 24_000, Duration.ofMillis(4_800)),
+              "http deaf", Readiness.mute("deaf"),
+              "http refusing", Readiness.notReady("geändert"),
+              "http absent", Readiness.unavailable("not started").asDeliberate(),
+              "nft", Readiness.unavailable("no map"),
+              "dataset www", Readiness.unavailable("it cannot go live"),
+              "recent", Readiness.unavailable("migrating").asDeliberate(),
+              "cluster", Readiness.unavailable("cut")));
+
+  private static MemberReadiness roundTrip(MemberReadiness readiness) {
+    byte[] bytes = ReadinessCodec.encode(readiness);
+    assertThat(bytes.length).isLessThanOrEqualTo(ReadinessCodec.MAX_BYTES);
+    return ReadinessCodec.decode(ByteBuffer.wrap(bytes));
+  }
+
+  @Test
+  void keepsEveryField() {
+    assertThat(roundTrip(MIXED)).isEqualTo(MIXED);
+  }
+
+  @Test
+  void keepsTheWorstSubjectsAndCountsTheRest() {
+    Map<String, Readiness> subjects = new TreeMap<>();
+    for (int i = 0; i < 256; i++) {
+      subjects.put("http farm-" + i, Readiness.notReady("ä".repeat(200)));
+    }
+    subjects.put("nft", Readiness.unavailable("no map"));
+
+    MemberReadiness read = roundTrip(MemberReadiness.of(subjects));
+
+    assertThat(read.get("nft")).isEqualTo(subjects.get("nft"));
+    assertThat(read.get("http farm-0").reason()).isEqualTo("ä".repeat(127));
+    assertThat(read.get(ReadinessCodec.OVERFLOW).reason())
+        .startsWith(subjects.size() - read.subjects().size() + 1 + " more");
+  }
+
+  @Test
+  void tellsAReleasedMemberWhatItUnderstands() {
+    assertThat(FarmHealth.of(MIXED).problems())
+        .isEqualTo(
+            Map.of(
+                "deaf", Problem.DEAF,
+                "refusing", Problem.UNPREPARED,
+                "absent", Problem.AWAY,
+                "/nft", Problem.AWAY,
+                "/dataset www", Problem.AWAY));
+  }
+
+  @Test
+  void readsAReleasedMembersProblemsUnderTheSameSubjects() {
+    MemberReadiness read = FarmHealth.of(MIXED).toReadiness();
+
+    assertThat(read.reported()).isFalse();
+    assertThat(read.subjects())
+        .containsOnlyKeys("http deaf", "http refusing", "http absent", "nft", "dataset www")
+        .allSatisfy(
+            (subject, its) -> assertThat(its.impact()).isEqualTo(MIXED.get(subject).impact()));
+  }
+}

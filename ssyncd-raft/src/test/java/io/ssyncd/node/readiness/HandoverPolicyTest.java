@@ -1,0 +1,172 @@
+package io.ssyncd.node.readiness;
+
+import static io.ssyncd.node.Readiness.READY;
+import static io.ssyncd.node.readiness.RankingTest.ALL;
+import static io.ssyncd.node.readiness.RankingTest.DEAD;
+import static io.ssyncd.node.readiness.RankingTest.DEAF;
+import static io.ssyncd.node.readiness.RankingTest.FILLING;
+import static io.ssyncd.node.readiness.RankingTest.GOOD;
+import static io.ssyncd.node.readiness.RankingTest.member;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class HandoverPolicyTest {
+  private static final long SECOND = 1_000_000_000L;
+
+  private static HandoverPolicy policy(boolean clientsFollow) {
+    return new HandoverPolicy(Duration.ofSeconds(1), Duration.ofSeconds(5), clientsFollow, 0);
+  }
+
+  private static HandoverPolicy leaderWith(MemberReadiness own, boolean clientsFollow) {
+    HandoverPolicy policy = policy(clientsFollow);
+    policy.observe(own, true, 0);
+    policy.observe(own, true, SECOND);
+    return policy;
+  }
+
+  @Test
+  void waitsForTheHoldDownAlthoughTheBacklogChanges() {
+    HandoverPolicy policy = policy(true);
+    policy.observe(member(FILLING, READY), true, 0);
+    assertThat(policy.wouldYieldTo(GOOD)).isTrue();
+    assertThat(policy.isDueTo(GOOD)).isFalse();
+
+    Readiness smaller = Readiness.catchingUp("filling", 20_000, Duration.ofSeconds(4));
+    policy.observe(member(smaller, READY), true, SECOND);
+    assertThat(policy.isDueTo(GOOD)).isTrue();
+  }
+
+  @Test
+  void aProblemFromBeforeTheElectionNeedsNoFurtherHoldDown() {
+    HandoverPolicy policy = policy(true);
+    policy.observe(member(READY, DEAD), false, 0);
+    policy.observe(member(FILLING, DEAD), true, 10 * SECOND);
+
+    assertThat(policy.isDueTo(GOOD)).isTrue();
+  }
+
+  @Test
+  void keepsLeadershipForABacklogThatIsAlmostWritten() {
+    Readiness almost = Readiness.catchingUp("filling", 100, Duration.ofMillis(20));
+
+    assertThat(leaderWith(member(almost, READY), true).isDueTo(GOOD)).isFalse();
+  }
+
+  @Test
+  void aLeaderThatRefillsDoesNotYieldToAStandbyThatWritesOnPromotion() {
+    MemberReadiness onPromotion = member(FILLING.asDeliberate(), READY);
+
+    assertThat(leaderWith(member(FILLING, READY), true).isDueTo(onPromotion)).isFalse();
+    assertThat(leaderWith(member(DEAD, READY), true).isDueTo(onPromotion)).isTrue();
+  }
+
+  @Test
+  void onlyADeafProxyMovesLeadershipIfClientsDoNotFollow() {
+    assertThat(leaderWith(member(DEAD, READY), false).isDueTo(GOOD)).isFalse();
+    assertThat(leaderWith(member(DEAF, READY), false).isDueTo(GOOD)).isTrue();
+  }
+
+  @Test
+  void aProblemThatLeadershipCausesMovesItABoundedNumberOfTimes() {
+    MemberReadiness leading = member(READY, DEAD);
+    Simulation cluster =
+        new Simulation(List.of(GOOD, GOOD, GOOD), List.of(leading, leading, leading));
+
+    assertThat(cluster.run(3600)).isBetween(1, 3 * HandoverPolicy.MAX_FUTILE_HANDOVERS);
+    assertThat(cluster.run(3600)).isZero();
+  }
+
+  /**
+   * Each member has a random readiness as a follower, and in half of the cases another as leader.
+   */
+  @Test
+  void leadershipAlwaysSettles() {
+    long seed = Long.getLong("ssyncd.seed", 32);
+    System.out.println("seed " + seed);
+    Random random = new Random(seed);
+    for (int round = 0; round < Integer.getInteger("ssyncd.rounds", 60); round++) {
+      boolean dependsOnRole = random.nextBoolean();
+      List<MemberReadiness> following = new ArrayList<>();
+      List<MemberReadiness> leading = new ArrayList<>();
+      for (int size = 2 + random.nextInt(4); following.size() < size; ) {
+        MemberReadiness follower = random(random);
+        following.add(follower);
+        leading.add(dependsOnRole ? random(random) : follower);
+      }
+      Simulation cluster = new Simulation(following, leading);
+      cluster.run(1800);
+
+      String description = "seed " + seed + ": " + following + ", as leaders " + leading;
+      assertThat(cluster.run(600)).as(description).isZero();
+      if (!dependsOnRole) {
+        MemberReadiness leader = leading.get(cluster.leader);
+        assertThat(following)
+            .as(description)
+            .filteredOn(
+                other -> other.subjects().values().stream().noneMatch(Readiness::deliberate))
+            .noneMatch(other -> Ranking.isBetter(other, leader));
+      }
+    }
+  }
+
+  private static MemberReadiness random(Random random) {
+    return member(ALL.get(random.nextInt(ALL.size())), ALL.get(random.nextInt(ALL.size())));
+  }
+
+  /** Members that apply the policy once a simulated second. */
+  private static final class Simulation {
+    private final List<MemberReadiness> following;
+    private final List<MemberReadiness> leading;
+    private final List<HandoverPolicy> policies = new ArrayList<>();
+    private final long[] notBefore;
+    private int leader;
+    private int previousLeader;
+    private long handoverNanos;
+    private long now;
+
+    Simulation(List<MemberReadiness> following, List<MemberReadiness> leading) {
+      this.following = following;
+      this.leading = leading;
+      this.notBefore = new long[following.size()];
+      following.forEach(unused -> policies.add(policy(true)));
+    }
+
+    /** Models {@code Members.ledRecently}. */
+    private boolean ledRecently(int member) {
+      return member == previousLeader && now - handoverNanos < 2 * SECOND;
+    }
+
+    /** Returns the number of handovers. */
+    int run(int seconds) {
+      int handovers = 0;
+      for (long end = now + seconds * SECOND; now < end; now += SECOND) {
+        for (int i = 0; i < policies.size(); i++) {
+          policies.get(i).observe((i == leader ? leading : following).get(i), i == leader, now);
+        }
+        HandoverPolicy policy = policies.get(leader);
+        int successor =
+            IntStream.range(0, policies.size())
+                .filter(i -> i != leader && !ledRecently(i) && policy.isDueTo(following.get(i)))
+                .boxed()
+                .max((a, b) -> Ranking.MERIT.compare(following.get(a), following.get(b)))
+                .orElse(leader);
+        if (successor != leader && now >= notBefore[leader]) {
+          notBefore[leader] = now + policy.handoverStarted().toNanos();
+          previousLeader = leader;
+          handoverNanos = now;
+          leader = successor;
+          handovers++;
+        }
+      }
+      return handovers;
+    }
+  }
+}

@@ -1,0 +1,81 @@
+package io.ssyncd.node.readiness;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class RankingTest {
+  static final Readiness DEAD = Readiness.unavailable("dead");
+  static final Readiness DEAF = Readiness.mute("deaf");
+  static final Readiness REFUSING = Readiness.notReady("refusing");
+  static final Readiness FILLING = Readiness.catchingUp("filling", 25_000, Duration.ofSeconds(5));
+  static final List<Readiness> ALL =
+      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asDeliberate());
+  static final MemberReadiness GOOD = member(Readiness.READY, Readiness.READY);
+
+  static MemberReadiness member(Readiness farm, Readiness maps) {
+    return MemberReadiness.of(Map.of("http f1", farm, "nft", maps));
+  }
+
+  @Test
+  void isAStrictPartialOrderThatMeritExtends() {
+    List<MemberReadiness> members = new ArrayList<>();
+    ALL.forEach(farm -> ALL.forEach(maps -> members.add(member(farm, maps))));
+    for (MemberReadiness a : members) {
+      for (MemberReadiness b : members) {
+        if (Ranking.isBetter(a, b)) {
+          assertThat(Ranking.isBetter(b, a)).as("%s and %s", a, b).isFalse();
+          assertThat(Ranking.MERIT.compare(a, b)).as("%s and %s", a, b).isPositive();
+          assertThat(Ranking.isWorseTarget(a, b)).as("%s and %s", a, b).isFalse();
+          assertThat(members)
+              .filteredOn(c -> Ranking.isBetter(b, c))
+              .allMatch(c -> Ranking.isBetter(a, c));
+        }
+      }
+    }
+  }
+
+  @Test
+  void ranksOutagesBeforeLossesBeforeBacklogs() {
+    assertThat(Ranking.isBetter(member(DEAF, REFUSING), member(Readiness.READY, DEAD))).isTrue();
+    assertThat(Ranking.isBetter(member(FILLING, FILLING), member(Readiness.READY, DEAF))).isTrue();
+    assertThat(Ranking.isBetter(GOOD, member(FILLING, Readiness.READY))).isTrue();
+    assertThat(Ranking.losesLess(GOOD, member(FILLING, Readiness.READY))).isFalse();
+    assertThat(Ranking.servesMore(GOOD, member(DEAF, Readiness.READY))).isFalse();
+  }
+
+  @Test
+  void problemsInDifferentSubjectsAreIncomparable() {
+    MemberReadiness noFarm = member(DEAD, Readiness.READY);
+    MemberReadiness noMaps = member(Readiness.READY, DEAD);
+
+    assertThat(Ranking.isBetter(noFarm, noMaps)).isFalse();
+    assertThat(Ranking.isBetter(noMaps, noFarm)).isFalse();
+    assertThat(Ranking.isWorseTarget(noFarm, noMaps)).isTrue();
+  }
+
+  @Test
+  void aDeafProxyAndOneThatRefusesSessionsAreEqual() {
+    MemberReadiness deaf = member(DEAF, Readiness.READY);
+    MemberReadiness refusing = member(REFUSING, Readiness.READY);
+
+    assertThat(Ranking.isBetter(deaf, refusing)).isFalse();
+    assertThat(Ranking.isBetter(refusing, deaf)).isFalse();
+  }
+
+  @Test
+  void deliberateCostsAndClusterFaultsMakeNoMemberWorse() {
+    MemberReadiness planned = member(DEAD.asDeliberate(), FILLING.asDeliberate());
+
+    assertThat(Ranking.isBetter(GOOD, planned)).isFalse();
+    assertThat(Ranking.isWorseTarget(planned, GOOD)).isFalse();
+    assertThat(Ranking.MERIT.compare(GOOD, planned)).isPositive();
+    assertThat(Ranking.isBetter(GOOD, GOOD.with(MemberReadiness.CLUSTER, DEAD))).isFalse();
+  }
+}
