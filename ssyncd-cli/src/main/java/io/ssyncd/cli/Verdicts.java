@@ -169,7 +169,7 @@ public final class Verdicts {
     return StreamSupport.stream(status.path("members").spliterator(), false);
   }
 
-  private static String names(List<String> all) {
+  static String names(List<String> all) {
     if (all.size() <= MAX_NAMES) {
       return String.join(", ", all);
     }

@@ -48,7 +48,7 @@ final class MaintenanceCommand implements Callable<Integer> {
   @Parameters(index = "0", paramLabel = "on|off", description = "Out of service, or back.")
   private To to = To.ON;
 
-  @Option(names = "--force", description = "Out of service, though nobody else serves.")
+  @Option(names = "--force", description = "Go out of service even if no other member is ready.")
   private boolean force;
 
   @Option(

@@ -1,10 +1,12 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.ReadinessVerdicts;
 import io.ssyncd.cli.Verdicts;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
+import java.util.List;
 import java.util.Map;
 
 /** {@code status} for people, in 80 columns: the answers first, then what they are made of. */
@@ -31,6 +33,7 @@ final class StatusText {
     text.members();
     text.out.append(FeedsText.of(status, now, mostRows));
     text.materialise();
+    text.plannedCosts();
     text.out.append(WarningsText.of(status.path("warnings")));
     return text.out.toString();
   }
@@ -42,6 +45,9 @@ final class StatusText {
     fact("Leader  ", Verdicts.leader(status, Columns::name));
     fact("In sync ", Verdicts.sync(status, Columns::name));
     fact("Quorum  ", Verdicts.quorum(status));
+    if (ReadinessVerdicts.isReported(status)) {
+      fact("Failover", ReadinessVerdicts.summary(status, Columns::name));
+    }
     fact("Trouble ", Verdicts.trouble(status));
     if (!status.path("files").isEmpty()) {
       fact("Files   ", Verdicts.files(status, Columns::name));
@@ -126,6 +132,16 @@ final class StatusText {
                   + (sink.hasNonNull("paused")
                       ? ", paused: " + sink.path("paused").asText()
                       : "")));
+    }
+  }
+
+  private void plannedCosts() {
+    List<String> costs = ReadinessVerdicts.plannedCosts(status);
+    costs.stream().limit(mostRows).forEach(cost -> out.append(Prose.of("", "  ", cost)));
+    if (costs.size() > mostRows) {
+      out.append("and ")
+          .append(costs.size() - mostRows)
+          .append(" more: ssyncdctl status -o json\n");
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.cli.Foreign;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -19,11 +20,12 @@ import picocli.CommandLine.Spec;
     name = "switch",
     description = {
       "Makes this node the leader (master), or hands leadership to another (backup).",
-      "switch master [--force], switch backup"
+      "switch master, switch backup"
     },
     footer = {
       "",
-      "A node whose Pound is deaf, or would refuse the sessions, does not take it.",
+      "Waits for a target that is catching up, and refuses one that is less ready than",
+      "the leader.",
       "",
       "Examples:",
       "  ssyncdctl switch master           lead here",
@@ -57,8 +59,16 @@ final class SwitchCommand implements Callable<Integer> {
           "As before: master [port P], backup address A port P. Members know each other's now.")
   private List<String> old = List.of();
 
-  @Option(names = "--force", description = "Lead here with such a Pound all the same.")
+  @Option(names = "--force", description = "Switch at once, even to a member that is not ready.")
   private boolean force;
+
+  @Option(
+      names = "--timeout",
+      paramLabel = "DURATION",
+      defaultValue = "60s",
+      converter = Span.class,
+      description = "How long to wait for a target that is catching up (${DEFAULT-VALUE}).")
+  private Duration timeout = Duration.ofSeconds(60);
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
@@ -73,7 +83,8 @@ final class SwitchCommand implements Callable<Integer> {
         tool.askForSteps(
             Main.request("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
-                .put("force", force),
+                .put("force", force)
+                .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));

@@ -47,6 +47,7 @@ final class DrainVerb implements Verb {
     if (obstacle.isEmpty()) {
       try {
         successor = handOver.await(reply);
+        obstacle = Optional.ofNullable(handOver.overruled());
       } catch (LogUnavailableException e) {
         if (!force) {
           throw e;

@@ -6,16 +6,18 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.TransferCheck;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Hands leadership on and waits until another member serves, so that this one is not needed. Each
- * step is an item.
+ * A planned handover: waits until the target is ready, transfers leadership, and can wait until the
+ * new leader serves. The client receives each step as an item.
  */
 final class HandOver {
   private static final int SECONDS = 60;
@@ -26,36 +28,85 @@ final class HandOver {
   private final SyncNode node;
   private final Duration delay;
   private final int seconds;
+  private final boolean force;
+  private @Nullable String overruled;
+  private String lastStep = "";
+  private long lastStepNanos;
 
   /**
    * @param delay as {@link ServicePart#delay}
-   * @param request may say how long to wait, {@code timeoutSeconds}
+   * @param request may have {@code timeoutSeconds}, which applies to each wait, and {@code force}
    */
   HandOver(SyncNode node, Duration delay, ObjectNode request) {
     this.node = node;
     this.delay = delay;
+    this.force = request.path("force").asBoolean();
     this.seconds = request.path("timeoutSeconds").asInt(SECONDS);
     if (seconds < 1 || seconds > MAX_SECONDS) {
       throw new IllegalArgumentException("a timeout is 1 to " + MAX_SECONDS + " s");
     }
   }
 
+  /** Returns the objection to the target that {@code force} overruled; null if there was none. */
+  @Nullable String overruled() {
+    return overruled;
+  }
+
   /**
-   * Does so.
+   * Transfers leadership once the target has caught up.
    *
-   * @return who serves instead
-   * @throws LogUnavailableException if nobody does in time
+   * @param member the target; null for the best other member
+   * @throws LogUnavailableException if the target is less ready than the leader, does not catch up
+   *     in time, or does not take leadership
+   */
+  void transfer(@Nullable String member, Reply reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+    TransferCheck check = node.checkTransfer(member);
+    while (check.verdict() != TransferCheck.Verdict.PROCEED && !force) {
+      if (check.verdict() == TransferCheck.Verdict.REFUSE) {
+        throw new LogUnavailableException(
+            check.reason() + ". Leadership stays where it is. Fix that, or use --force.");
+      }
+      if (System.nanoTime() - deadline >= 0) {
+        throw new LogUnavailableException(
+            "after "
+                + seconds
+                + " s, "
+                + check.reason()
+                + ". Leadership stays where it is. Use a longer --timeout, or --force.");
+      }
+      report(check.reason(), reply);
+      TimeUnit.MILLISECONDS.sleep(LOOK.toMillis());
+      check = node.checkTransfer(member);
+    }
+    overruled = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
+    reply.step("handing leadership on");
+    Wish.transferred(node.transfer(check.target()), delay, reply);
+  }
+
+  /** Also repeats an unchanged step, because the write fails if the client has disconnected. */
+  private void report(String step, Reply reply) throws IOException {
+    if (!step.equals(lastStep) || System.nanoTime() - lastStepNanos >= SAY_AGAIN.toNanos()) {
+      reply.step(step);
+      lastStep = step;
+      lastStepNanos = System.nanoTime();
+    }
+  }
+
+  /**
+   * Gives up leadership if this member has it, and waits until another member serves.
+   *
+   * @return the member that serves
+   * @throws LogUnavailableException if no other member serves in time
    */
   String await(Reply reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     NodeStatus status = node.status();
     if (Objects.equals(status.leader(), status.node())) {
-      reply.step("handing leadership on");
-      Wish.transferred(node.transfer(null), delay, reply);
+      transfer(null, reply);
     }
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
-    String last = "";
-    long said = System.nanoTime();
     while (true) {
       status = node.status();
       Optional<MemberStatus> leader = leader(status);
@@ -74,12 +125,7 @@ final class HandOver {
         throw new LogUnavailableException(
             "no other member serves after " + seconds + " s: " + now + "; this one goes on");
       }
-      // Also when nothing is new: what a client that has left wanted must not be done.
-      if (!now.equals(last) || System.nanoTime() - said >= SAY_AGAIN.toNanos()) {
-        reply.step(now);
-        last = now;
-        said = System.nanoTime();
-      }
+      report(now, reply);
       TimeUnit.MILLISECONDS.sleep(LOOK.toMillis());
     }
   }

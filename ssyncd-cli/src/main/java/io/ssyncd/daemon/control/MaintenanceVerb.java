@@ -35,6 +35,7 @@ final class MaintenanceVerb implements Verb {
       HandOver handOver = new HandOver(node, delay, request);
       try {
         successor = handOver.await(reply);
+        forced = handOver.overruled();
       } catch (LogUnavailableException e) {
         if (!request.path("force").asBoolean()) {
           throw e;

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.FeedStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
@@ -14,11 +15,6 @@ import java.util.List;
 
 /** The document of {@code status -o json}, version 1: a contract with scripts. */
 final class StatusJson {
-  /** Beyond these a member counts as behind. */
-  static final long MAX_LAG_ENTRIES = 1_000;
-
-  static final long MAX_LAG_MS = 5_000;
-
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private StatusJson() {}
@@ -73,23 +69,17 @@ final class StatusJson {
     return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
   }
 
-  /** What {@code status} and {@code health} exit with. */
+  /**
+   * Returns the exit code of {@code status} and {@code health}. A member that is unreachable,
+   * behind or not ready raises a warning on every member, so the warnings decide.
+   */
   static int exit(NodeStatus status) {
     if (!status.quorum()) {
       return Exit.NO_QUORUM;
     }
     boolean warned =
         status.warnings().stream().anyMatch(w -> WarningCatalogue.severityOf(w).degrades());
-    boolean apart = status.members().stream().anyMatch(StatusJson::isApart);
-    return warned || apart ? Exit.DEGRADED : Exit.OK;
-  }
-
-  private static boolean isApart(MemberStatus member) {
-    Long entries = member.lagEntries();
-    Long ms = member.lagMs();
-    return !member.reachable()
-        || (entries != null && entries > MAX_LAG_ENTRIES)
-        || (ms != null && ms > MAX_LAG_MS);
+    return warned ? Exit.DEGRADED : Exit.OK;
   }
 
   /** The document of {@code members -o json}: the members of the status alone. */
@@ -115,6 +105,8 @@ final class StatusJson {
     node.put("clockOffsetMs", member.clockOffsetMs());
     node.put("clockErrorMs", member.clockErrorMs());
     node.put("state", member.state() == null ? null : member.state().name());
+    MemberReadiness readiness = member.readiness();
+    node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.of(readiness));
     return node;
   }
 

@@ -83,6 +83,7 @@ final class StatusCollector implements MultiCollector {
             .map(e -> new Point(e.getValue(), e.getKey())));
     address(now.address(), all);
     members(now, all);
+    ReadinessMetrics.add(now, all);
     feeds(now, all);
     adopted(now, all);
     FigureMetrics.add(now.feeds(), all);

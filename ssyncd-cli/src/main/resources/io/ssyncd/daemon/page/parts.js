@@ -17,6 +17,7 @@ const opened = new Map();
 const isAway = member => !member.reachable;
 // Less than a second is ordinary. One that has just come has not said how far it is.
 const isBehind = member => member.reachable && (member.lagMs === null || member.lagMs >= 1000);
+const inState = state => status.members.filter(member => member.readiness?.state === state);
 const warns = code => status.warnings.some(warning => warning.code === code);
 
 // Voters that answer, that there are, and that may still be lost.
@@ -33,7 +34,7 @@ function votes() {
 function told() {
   const { members, leader, quorum } = status;
   const away = members.filter(isAway);
-  const behind = members.filter(isBehind);
+  const behind = members.filter(member => isBehind(member) || member.readiness?.state === "catching-up");
   const { there, all, needed, spare } = votes();
   if (members.length === 0) return "This member takes no part in its cluster.";
   if (!quorum) {
@@ -44,6 +45,8 @@ function told() {
     return `${head} No answer of ${names(away)}${spare > 0 ? "" : ": sessions are replicated, but no other member may fail"}.`;
   }
   if (warns("digest-differs")) return `${head} Members hold different sessions.`;
+  const unready = inState("not-ready");
+  if (unready.length) return `${head} ${names(unready)} ${unready.length === 1 ? "is" : "are"} not ready for a failover.`;
   if (behind.length) return `${head} ${names(behind)} ${behind.length === 1 ? "is" : "are"} catching up.`;
   return members.length === 1 ? `${head} There is no other member.` : `${head} All ${members.length} members hold the same sessions.`;
 }
@@ -82,6 +85,15 @@ function sync() {
   return answer("In sync", "Yes", "", status.members.length === 1 ? "the only member" : `all ${status.members.length} members`);
 }
 
+function failover() {
+  const standbys = status.members.filter(member => !member.witness && member.name !== status.leader);
+  const ready = standbys.filter(member => member.readiness?.state === "ready");
+  const others = standbys.filter(member => !ready.includes(member));
+  if (standbys.length === 0) return null;
+  if (others.length === 0) return answer("Standbys ready", "All", "", names(ready));
+  return answer("Standbys ready", `${ready.length} of ${standbys.length}`, ready.length ? "warn" : "bad", `not ${names(others)}`);
+}
+
 function answers() {
   const { there, all, needed, spare } = votes();
   const [last] = status.failovers;
@@ -93,6 +105,7 @@ function answers() {
     status.leader === null ? answer("Leader", "Nobody", "bad", `${there} of ${all} members answer`)
       : answer("Leader", status.leader, "", last?.to === status.leader ? `for ${lasting(since(last.at))}` : ""),
     sync(),
+    failover(),
     answer("May still fail", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Too many did" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
       `${there} of ${all} answer, ${needed} needed`),
     answer("Sessions", count(records(farms)), "", [farms.length ? `in ${many(farms.length, "farm", "farms")}` : "in no farm",
@@ -181,9 +194,16 @@ function members() {
     return most === undefined ? "–" : most < 1000 ? "less than 1 s"
       : ["div", { class: "late" }, ["span", {}, `up to ${lasting(most)}`], curve(values, lasting)];
   };
+  const readiness = ({ readiness, witness }) => {
+    if (!readiness || witness) return "–";
+    const verdict = readiness.state === "ready" ? "ready"
+      : readiness.state === "catching-up" ? ["b", { class: "warn" }, "catching up"] : ["b", { class: "bad" }, "not ready"];
+    return ["div", {}, verdict, ...readiness.subjects.filter(({ state }) => state !== "ready")
+      .map(({ subject, reason }) => ["div", { class: "dim" }, `${subject}: ${reason}`])];
+  };
   table("members",
-    [["Member"], ["State"], ["Behind by", "number"], ["Clock", "number wide"], ["Address", "wide"], [`Behind, ${drawnTime().toLowerCase()}`, "curve wide"]],
-    status.members.map(member => ["", member.name, role(member),
+    [["Member"], ["State"], ["Failover"], ["Behind by", "number"], ["Clock", "number wide"], ["Address", "wide"], [`Behind, ${drawnTime().toLowerCase()}`, "curve wide"]],
+    status.members.map(member => ["", member.name, role(member), readiness(member),
       isAway(member) || member.lagEntries === null ? "–" : member.lagMs >= 1000 ? lasting(member.lagMs) : "nothing",
       isAway(member) || member.clockOffsetMs === null ? "–" : `${member.clockOffsetMs >= .5 ? "+" : ""}${lasting(Math.round(member.clockOffsetMs))}`,
       member.address, late(member)]),

@@ -1,0 +1,49 @@
+package io.ssyncd.daemon.metrics;
+
+import io.prometheus.metrics.model.snapshots.Labels;
+import io.ssyncd.daemon.metrics.Metrics.Point;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The readiness of all members, as this member knows it. */
+final class ReadinessMetrics {
+
+  private ReadinessMetrics() {}
+
+  static void add(NodeStatus status, Metrics all) {
+    List<Point> members = new ArrayList<>();
+    List<Point> subjects = new ArrayList<>();
+    List<Point> backlogs = new ArrayList<>();
+    List<Point> estimates = new ArrayList<>();
+    for (NodeStatus.MemberStatus member : status.members()) {
+      MemberReadiness readiness = member.readiness();
+      boolean ready = readiness != null && readiness.state() == Readiness.State.READY;
+      members.add(new Point(ready ? 1 : 0, Labels.of("member", member.name())));
+      if (readiness != null) {
+        readiness
+            .subjects()
+            .forEach(
+                (subject, its) -> {
+                  Labels labels = Labels.of("member", member.name(), "subject", subject);
+                  subjects.add(new Point(its.isProblem() ? 0 : 1, labels));
+                  backlogs.add(new Point(its.backlog(), labels));
+                  estimates.add(new Point(its.estimate().toMillis() / 1e3, labels));
+                });
+      }
+    }
+    all.gauge(
+        "ssyncd_member_ready",
+        "1 if the member is reachable and a failover to it would have no unplanned cost.",
+        members.stream());
+    all.gauge("ssyncd_subject_ready", "The same for one subject of a member.", subjects.stream());
+    all.gauge(
+        "ssyncd_subject_backlog_records",
+        "The records that a member lacks; 0 while they take less than a second to write.",
+        backlogs.stream());
+    all.gauge(
+        "ssyncd_subject_backlog_seconds", "The estimated time to write them.", estimates.stream());
+  }
+}
