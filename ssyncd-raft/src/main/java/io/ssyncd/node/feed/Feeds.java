@@ -5,9 +5,9 @@ import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedCounters;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -322,7 +322,7 @@ public final class Feeds implements HostRecords {
     int over = tooMany;
     return over == 0
         ? null
-        : WarningCode.TOO_MANY_FEEDS.with(
+        : WarningCatalogue.TOO_MANY_FEEDS.with(
             over + " feeds beyond the " + MAX_FEEDS + " that a node takes are left out");
   }
 }

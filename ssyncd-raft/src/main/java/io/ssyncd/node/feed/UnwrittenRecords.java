@@ -3,8 +3,8 @@ package io.ssyncd.node.feed;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.warning.Subjects;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
@@ -121,6 +121,6 @@ public final class UnwrittenRecords {
     String text = text();
     return text == null
         ? null
-        : WarningCode.NOT_WRITTEN.with("if this node takes over it does not write " + text);
+        : WarningCatalogue.NOT_WRITTEN.with("if this node takes over it does not write " + text);
   }
 }

@@ -8,7 +8,6 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
@@ -172,9 +171,9 @@ public final class Transfers {
       } else {
         warning =
             witness
-                ? WarningCode.WITNESS_LEADS.with(
+                ? WarningCatalogue.WITNESS_LEADS.with(
                     "this witness leads, and no other member is in reach: nobody ingests")
-                : WarningCode.OUT_OF_SERVICE.with(
+                : WarningCatalogue.OUT_OF_SERVICE.with(
                     "this node is out of service, and leads, for no other member that could is in"
                         + " reach: nobody serves");
       }
@@ -199,7 +198,7 @@ public final class Transfers {
       elsewhereSince = now;
     }
     warning =
-        WarningCode.VIP_ELSEWHERE.with(
+        WarningCatalogue.VIP_ELSEWHERE.with(
             "this node leads, but the address is not on this host: nothing is ingested; "
                 + (holder == null
                     ? "no other member that could lead holds it"

@@ -4,7 +4,6 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -14,6 +13,7 @@ import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.Members;
 import io.ssyncd.node.members.Notice;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.Map;
@@ -93,7 +93,7 @@ public final class NodeTicks {
   }
 
   public void halted(String reason) {
-    halt = WarningCode.HALTED.with(reason);
+    halt = WarningCatalogue.HALTED.with(reason);
     parts.promotion.fence(Role.INACTIVE, 0);
     parts.followerWrites.fence(Role.INACTIVE);
     parts

@@ -10,7 +10,6 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
@@ -195,7 +194,7 @@ public final class StatusView {
     String outside = raft.outside();
     if (outside != null) {
       // It has no majority to bring back.
-      warnings.add(WarningCode.NOT_A_MEMBER.with(outside));
+      warnings.add(WarningCatalogue.NOT_A_MEMBER.with(outside));
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
       warnings.add(
           WarningCatalogue.NO_QUORUM.with(
@@ -211,7 +210,7 @@ public final class StatusView {
     for (Kind kind : kinds()) {
       if (limits.full(kind)) {
         warnings.add(
-            WarningCode.TABLE_FULL.with(
+            WarningCatalogue.TABLE_FULL.with(
                 "the bound of "
                     + limits.most(kind)
                     + " "
@@ -255,11 +254,11 @@ public final class StatusView {
   }
 
   private void twoNodes(List<Warning> warnings) {
-    String code = WarningCode.TWO_NODES.word();
+    String code = WarningCatalogue.TWO_NODES.code();
     if (raft.members().stream().filter(LogMember::voter).count() == 2
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
-          WarningCode.TWO_NODES.with(
+          WarningCatalogue.TWO_NODES.with(
               "two nodes: when one is gone nothing is committed; a witness on a third host cures"
                   + " that"));
     }
@@ -271,7 +270,7 @@ public final class StatusView {
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.unfinished();
       warnings.add(
-          WarningCode.PROMOTION_LATE.with(
+          WarningCatalogue.PROMOTION_LATE.with(
               "this node leads since "
                   + age / 1_000_000_000
                   + " s, but not all its sinks are written"

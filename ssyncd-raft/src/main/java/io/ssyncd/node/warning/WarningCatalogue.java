@@ -63,7 +63,7 @@ public enum WarningCatalogue {
   MEMBERS_DIFFER(
       Topic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "The configured members differ from the cluster's",
       "Update the list of members in the configuration file.",
       "The members in this node's configuration file differ from the cluster's membership. The"
@@ -128,7 +128,7 @@ public enum WarningCatalogue {
   WITNESS_LEADS(
       Topic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "A witness is the leader",
       "Bring a balancer back.",
       "A witness is the leader, and no balancer is reachable to take over.",
@@ -147,7 +147,7 @@ public enum WarningCatalogue {
   RESTORE_UNFINISHED(
       Topic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "A snapshot restore is unfinished",
       "Wait, repeat the restore, or run ssyncdctl snapshot abandon.",
       "A `snapshot restore` is in progress or was interrupted. The table is unchanged so far.",
@@ -165,7 +165,7 @@ public enum WarningCatalogue {
   SERVED_ALONE(
       Topic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "This member served clients without a quorum",
       "Bring members back. This member then requests leadership.",
       "This node serves or served without a quorum, so it holds sessions that the cluster lacks."
@@ -323,7 +323,7 @@ public enum WarningCatalogue {
   CONFIGURATION_NEWER_THAN_PROCESS(
       Topic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "pound.cfg changed after Pound started",
       "Restart that Pound.",
       "A farm's `pound.cfg` changed after its Pound started and before this daemon read it, so the"
@@ -335,7 +335,7 @@ public enum WarningCatalogue {
   RESTART_PENDING(
       Topic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Pound has not read its changed pound.cfg",
       "Check ssyncdctl write --dry-run http, then restart that Pound.",
       "A farm's `pound.cfg` declares different services, backends or sessions than when its Pound"
@@ -363,7 +363,7 @@ public enum WarningCatalogue {
   NO_CONFIGURATION(
       Topic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "pound.cfg does not exist",
       "Check the path in http.farms or http.config-pattern.",
       "A farm's `pound.cfg` does not exist. Its sessions are collected on this host, but never"
@@ -395,7 +395,7 @@ public enum WarningCatalogue {
   GLOBAL_SESSIONS(
       Topic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Services outside of listeners keep sessions",
       "Move these services into listeners.",
       "Services outside of listeners keep sessions, and Pound does not report which service these"
@@ -425,7 +425,7 @@ public enum WarningCatalogue {
   FOLLOWER_TRAFFIC(
       Topic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Clients reach a follower",
       "Move the VIP, or run ssyncdctl switch master on this member.",
       "Clients reach a follower's Pound, and their sessions are not replicated.",
@@ -519,7 +519,7 @@ public enum WarningCatalogue {
   TOO_MANY_FEEDS(
       Topic.WRITES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Too many feeds are started",
       "Stop some farms: ssyncdctl stop http FARM",
       "More than 256 feeds are started. Each farm is a feed, and so are the kernel's tables and its"
@@ -547,7 +547,7 @@ public enum WarningCatalogue {
   TABLE_MISSING(
       Topic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "An xt_recent table is missing",
       "Load the same rules as on the other members.",
       "The cluster has entries for a table that no rule on this host uses, or that `recent.tables`"
@@ -602,7 +602,7 @@ public enum WarningCatalogue {
   TABLE_SLOW(
       Topic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "A large table is polled rarely",
       "Split the clients among several tables, or lower ip_list_tot.",
       "A table is so large that it is read less often than every 5 s, or an nftables map less often"
@@ -641,7 +641,7 @@ public enum WarningCatalogue {
   NFT_MAP_MISSING(
       Topic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "An nftables map is missing",
       "Load the farm's rules, and check nft.maps.",
       "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
@@ -662,7 +662,7 @@ public enum WarningCatalogue {
   NFT_MAP_FULL(
       Topic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "An nftables map is almost full",
       "Declare that map with a larger size.",
       "A map is 90% full. When it is full, new clients are served but get no sticky session.",
@@ -729,7 +729,7 @@ public enum WarningCatalogue {
   VIP_FLAPS(
       Topic.VIP,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "The VIP is flapping",
       "Read keepalived's log for the cause.",
       "The VIP came to this host and left it at least twice within one minute, or within ten times"
@@ -757,7 +757,7 @@ public enum WarningCatalogue {
   FILES_DIFFER(
       Topic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "A file set is configured differently on members",
       "Give all members the same files.sets, then run ssyncdctl reload.",
       "The members' configurations of a [set](files.md) differ in the keys that the message names,"
@@ -808,7 +808,7 @@ public enum WarningCatalogue {
   FILES_ONE_COPY(
       Topic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Only one disk holds the live version",
       "Bring another member of the set back before this disk fails.",
       "Only one disk holds the live version.",
@@ -816,7 +816,7 @@ public enum WarningCatalogue {
   FILES_UNWATCHED(
       Topic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "The kernel has no inotify watches left",
       "Raise fs.inotify.max_user_watches. Files are polled every 10 s.",
       "The kernel has no inotify watches left, so directories are polled every 10 s instead.",
@@ -863,7 +863,7 @@ public enum WarningCatalogue {
   DATA_NOT_LIVE(
       Topic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "A dataset is not live on the leader",
       "Find a copy with ssyncdctl data, and run ssyncdctl switch master there.",
       "A set is not live on the leader. The leader's `status` gives the cause.",
@@ -1018,7 +1018,7 @@ public enum WarningCatalogue {
   HOOK_SKIPPED(
       Topic.HOST,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      Privacy.PUBLIC,
       "Hook runs were skipped",
       "Make the hooks faster, or shorten hooks.timeout.",
       "The oldest hook runs were skipped, because 64 were already queued.",

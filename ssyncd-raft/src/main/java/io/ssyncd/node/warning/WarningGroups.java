@@ -25,6 +25,7 @@ public final class WarningGroups {
           WarningCatalogue.CONFIGURATION_ERROR,
           WarningCatalogue.NO_CONFIGURATION,
           WarningCatalogue.RENAMED_SERVICE,
+          WarningCatalogue.SESSIONS_REFUSED,
           WarningCatalogue.FEED_REFUSED,
           WarningCatalogue.XT_RECENT_MISSING,
           WarningCatalogue.TABLE_MISSING,

@@ -190,7 +190,7 @@ public final class FarmFile {
       return Optional.of(problem);
     }
     return Optional.of(
-        new Warning(Reason.CONFIGURATION_NEWER_THAN_PROCESS.word(), newer(path.get(), now.peer())));
+        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.with(newer(path.get(), now.peer())));
   }
 
   private static String newer(Path file, Peer peer) {
