@@ -59,6 +59,7 @@ X
   mkdir -p "$root/etc/systemd/system/keepalived.service.d" "$root/var/log/journal"
   commented '\[Unit]' 'Restart=' <"$example" >"$root/etc/systemd/system/keepalived.service.d/override.conf"
   cp "$example" "$root/etc/keepalived/keepalived.conf"
+  install -m 755 "$top/deploy/keepalived/ssyncd-alive" "$root/etc/keepalived/"
 
   in_root "$root" systemctl -q enable hands tables systemd-networkd pound page.socket pound@lb2 member@lb2 ssyncd
   umount "$root/proc"

@@ -79,6 +79,15 @@ public interface ReplicatedLog extends AutoCloseable {
   CompletableFuture<Void> transfer(String member);
 
   /**
+   * Returns whether this member, which has just become the leader, was elected because the previous
+   * leader fell silent, and not through {@link #transfer}. The answer is valid only for a few
+   * seconds after the election. A log that cannot tell returns false.
+   */
+  default boolean wasElectedAfterTimeout() {
+    return false;
+  }
+
+  /**
    * Takes a member into the cluster, or gives a member a new address. May be called on any member.
    * A new one fills itself from the others as soon as it runs, and votes once it has caught up; it
    * may be started before or after this call. One change at a time.

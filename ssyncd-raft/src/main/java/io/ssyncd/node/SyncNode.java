@@ -519,6 +519,7 @@ public final class SyncNode implements AutoCloseable {
     }
     NodeEnd end = new NodeEnd(now);
     end.quiet();
+    end.handOverVip();
     raft.close();
     end.end();
     log.info("{} is closed", config.name());

@@ -61,7 +61,10 @@ class DeadPoundTest {
     cluster.lead("a");
     cluster.f1("a").unreachable = true;
     await().atMost(PATIENCE).until(() -> !connected("a"));
-    await().during(Duration.ofMillis(300)).until(() -> cluster.track("a").equals("100"));
+    await()
+        .atMost(PATIENCE)
+        .during(Duration.ofMillis(300))
+        .until(() -> cluster.track("a").equals("50"));
     cluster.f1("a").unreachable = false;
     assertThat(cluster.log.transfers()).isEmpty();
   }
@@ -93,7 +96,7 @@ class DeadPoundTest {
     await()
         .during(Duration.ofMillis(500))
         .atMost(PATIENCE)
-        .until(() -> cluster.track("a").equals("100") && cluster.track("b").equals("0"));
+        .until(() -> cluster.track("a").equals("50") && cluster.track("b").equals("0"));
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.f1("b").unreachable = false;
     cluster.awaitState("b", NodeState.INGESTING);
@@ -115,12 +118,17 @@ class DeadPoundTest {
 
     say("a", "FAULT", 203);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    assertThat(cluster.track("a")).isEqualTo("-254");
+    // Not -254: keepalived has to be able to report the end of its own FAULT.
+    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-50"));
     assertThat(cluster.warned("a", WarningCode.VIP_REFUSED)).isTrue();
     await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.VIP_REFUSED));
     // Refused as well: neither is better, and leadership rests.
     await().during(Duration.ofMillis(500)).until(() -> "b".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).containsExactly("b");
+
+    say("a", "BACKUP", 53);
+    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
+    await().atMost(PATIENCE).until(() -> !cluster.warned("b", WarningCode.VIP_REFUSED));
   }
 
   /** By the weight of a check, which leaves the address there if nobody is better. */
@@ -133,7 +141,10 @@ class DeadPoundTest {
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
     say("a", "MASTER", 203);
     say("a", "MASTER_PRIORITY", 1);
-    await().during(Duration.ofMillis(500)).until(() -> cluster.track("a").equals("100"));
+    await()
+        .atMost(PATIENCE)
+        .during(Duration.ofMillis(500))
+        .until(() -> cluster.track("a").equals("50"));
     assertThat(cluster.log.transfers()).as("neither is better").isEmpty();
 
     say("b", "BACKUP_PRIORITY", 102);

@@ -98,7 +98,7 @@ class UnpreparedTest {
     await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_PARTIAL));
     await()
         .atMost(PATIENCE)
-        .until(() -> trackWhy("b").startsWith("another member is to lead; http f1 lacks 1"));
+        .until(() -> trackWhy("b").startsWith("another member is to lead; http f1: "));
     assertThat(cluster.track("b")).isEqualTo("-254");
 
     cluster.log.refuseTransfers(false);

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.stream.Stream;
 
 /**
@@ -97,7 +98,39 @@ public final class KeepalivedExample {
     if (text.contains("track_file {")) {
       text = replaced(text, "file \"/run/ssyncd/ready\"", "file \"" + member.trackFile() + "\"");
     }
-    return text;
+    return withHeartbeatCheck(
+        text.replace("/run/ssyncd/ready.alive", member.trackFile() + ".alive")
+            .replace("/run/ssyncd/keepalived.fifo.alive", member.trackFile() + ".alive"),
+        directory);
+  }
+
+  /** Applies the two changes that the example's comments prescribe for {@code gate = priority}. */
+  public static String forPriorityGate(String example) {
+    return replaced(
+        replaced(example, " init_file -254\n", " init_file 0\n"), " weight 0\n", " weight -150\n");
+  }
+
+  /**
+   * Installs the distribution's {@code ssyncd-alive} in a directory, as an operator does in
+   * /etc/keepalived, and returns the configuration that runs it from there.
+   */
+  public static String withHeartbeatCheck(String example, Path directory) {
+    String installed = "script \"/etc/keepalived/ssyncd-alive ";
+    if (!example.contains(installed)) {
+      return example;
+    }
+    Path shipped = Distribution.built().home().resolve("deploy/keepalived/ssyncd-alive");
+    Path copy = directory.toAbsolutePath().resolve("ssyncd-alive");
+    try {
+      if (!Files.exists(copy)) {
+        Files.createDirectories(directory);
+        Files.copy(shipped, copy);
+        Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rwxr-xr-x"));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return example.replace(installed, "script \"" + copy + " ");
   }
 
   private static String process(String java) {

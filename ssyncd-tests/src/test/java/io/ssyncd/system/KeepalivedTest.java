@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -70,10 +71,18 @@ class KeepalivedTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"vip-follows-leader.conf", "leadership-follows-vip.conf"})
+  @ValueSource(
+      strings = {
+        "vip-follows-leader.conf",
+        "vip-follows-leader-no-pound.conf",
+        "leadership-follows-vip.conf"
+      })
   void keepalivedFindsNothingWrongWithAnExample(String example) throws Exception {
     try (BalancerNetwork network = BalancerNetwork.of(1)) {
-      KeepalivedProcess.check(network.namespaces().get(0), VipCluster.EXAMPLES.resolve(example));
+      String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
+      Path file = dir.resolve(example);
+      Files.writeString(file, KeepalivedExample.withHeartbeatCheck(text, dir));
+      KeepalivedProcess.check(network.namespaces().get(0), file);
     }
   }
 

@@ -44,7 +44,11 @@ final class VipCluster implements AutoCloseable {
    * @param lines of every daemon's configuration, beside the address and the FIFO
    */
   VipCluster(Path directory, String example, String... lines) throws Exception {
-    this.example = new KeepalivedExample(Files.readString(EXAMPLES.resolve(example)));
+    this(directory, new KeepalivedExample(Files.readString(EXAMPLES.resolve(example))), lines);
+  }
+
+  VipCluster(Path directory, KeepalivedExample example, String... lines) throws Exception {
+    this.example = example;
     this.network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.recentTable(TABLE, false);

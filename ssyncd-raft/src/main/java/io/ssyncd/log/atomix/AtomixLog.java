@@ -191,6 +191,12 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
+  public boolean wasElectedAfterTimeout() {
+    Member member = started;
+    return member != null && !member.embedding.wasAskedToLead();
+  }
+
+  @Override
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
     return change(() -> new RosterChange.Put(name, address), false);
   }

@@ -38,6 +38,7 @@ final class Embedding {
 
   private static final int SERVICE_THREADS = 2;
   private static final Duration LEAST_TIMEOUT = Duration.ofSeconds(1);
+  private static final Duration TAKEOVER_MEMORY = Duration.ofSeconds(7);
   private static final Duration OBSERVE = Duration.ofMillis(50);
 
   private final ServerContext context;
@@ -56,6 +57,7 @@ final class Embedding {
   private volatile View view = View.NONE;
   private volatile boolean began;
   private volatile long observedNanos;
+  private volatile long askedToLeadNanos = System.nanoTime() - TAKEOVER_MEMORY.toNanos();
 
   /** Of the server's thread. */
   private boolean closed;
@@ -268,10 +270,16 @@ final class Embedding {
 
   /** Takes the leader's place; see {@link LeadershipTakeover}. */
   CompletableFuture<Void> lead() {
+    askedToLeadNanos = System.nanoTime();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
         ? new LeadershipTakeover(context).lead()
         : CompletableFuture.failedFuture(
             new IllegalStateException("this member does not vote (yet)"));
+  }
+
+  /** Returns whether {@link #lead} was called recently enough to explain an election. */
+  boolean wasAskedToLead() {
+    return System.nanoTime() - askedToLeadNanos < TAKEOVER_MEMORY.toNanos();
   }
 
   /** Takes a snapshot now; see {@link SnapshotTaker#now}. */

@@ -70,7 +70,6 @@ public final class Transfers {
   private final long begunNanos = System.nanoTime();
   private volatile boolean outdone;
   private volatile @Nullable String better;
-  private volatile boolean succeeded;
   private volatile @Nullable Warning deafWarning;
 
   public Transfers(
@@ -113,11 +112,6 @@ public final class Transfers {
    */
   public @Nullable String better() {
     return better;
-  }
-
-  /** Whether this node leads, and another member is to lead instead because it is better. */
-  public boolean isSucceeded() {
-    return succeeded;
   }
 
   /** To that member, or to the best one. From any thread. */
@@ -219,7 +213,6 @@ public final class Transfers {
     if (readiness.problems().isEmpty()) {
       outdone = false;
       better = null;
-      succeeded = false;
       deafWarning = null;
       return;
     }
@@ -227,7 +220,6 @@ public final class Transfers {
     better = successors.bestWhere(policy::wouldYieldTo, status).orElse(null);
     outdone = now - begunNanos >= FIRST_LINK.toNanos() && successors.any(policy::isOutdoneBy);
     String successor = leads ? successors.bestWhere(policy::isDueTo, status).orElse(null) : null;
-    succeeded = successor != null;
     warnOfDeaf(leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !handingOn && now - notBefore >= 0) {
       log.warn(

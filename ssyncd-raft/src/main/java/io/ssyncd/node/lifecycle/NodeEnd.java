@@ -1,8 +1,10 @@
 package io.ssyncd.node.lifecycle;
 
+import io.ssyncd.log.Role;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -17,6 +19,11 @@ import org.slf4j.LoggerFactory;
 public final class NodeEnd {
   private static final Duration LEAVE = Duration.ofSeconds(1);
   private static final Duration CLOSE = Duration.ofSeconds(10);
+  private static final Duration POLL = Duration.ofMillis(20);
+
+  /** Limits a long promotion.deadline to well below systemd's default stop timeout of 90 s. */
+  private static final Duration HAND_OVER = Duration.ofSeconds(30);
+
   private static final Logger log = LoggerFactory.getLogger(NodeEnd.class);
 
   private final NodeParts parts;
@@ -50,6 +57,37 @@ public final class NodeEnd {
           ended.complete(null);
         });
     boolean unused = await(ended, LEAVE);
+  }
+
+  /**
+   * Hands leadership over and waits until the successor has taken the VIP. keepalived drops the VIP
+   * as soon as this process exits, and would give it to any member. Call it after {@link #quiet}.
+   */
+  public void handOverVip() {
+    Optional<String> successor = parts.successors.best();
+    if (!parts.track.isHoldingVip() || successor.isEmpty()) {
+      return;
+    }
+    CompletableFuture<Void> transfer =
+        leads() ? parts.raft.transfer(successor.get()) : CompletableFuture.completedFuture(null);
+    CompletableFuture<Void> released = new CompletableFuture<>();
+    Runnable poll =
+        () -> {
+          boolean failed = (transfer.isDone() && leads()) || parts.successors.best().isEmpty();
+          if (failed) {
+            released.completeExceptionally(new IllegalStateException("no successor"));
+          } else if (!parts.track.isHoldingVip()) {
+            released.complete(null);
+          }
+        };
+    parts.threads.watch().every(POLL, poll);
+    if (!await(released, HAND_OVER)) {
+      log.warn("No other member has taken the VIP yet. This member stops anyway.");
+    }
+  }
+
+  private boolean leads() {
+    return parts.raft.status().role() == Role.LEADER;
   }
 
   /** Closes everything but the log. */
@@ -91,6 +129,7 @@ public final class NodeEnd {
         .execute(
             () -> {
               parts.track.close();
+              parts.stallWatch.close();
               told.complete(null);
             });
     if (!await(told, LEAVE)) {

@@ -37,6 +37,7 @@ import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.ClusterContents;
 import io.ssyncd.node.leader.LeaderTermParts;
+import io.ssyncd.node.leader.LeadershipReturn;
 import io.ssyncd.node.leader.LeaseKeeper;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.QuorumLossRecovery;
@@ -106,6 +107,8 @@ public final class NodeParts {
   public final Transfers transfers;
   public final TransferDelay transferDelay;
   final VipLeadershipFollower vipFollower;
+  final LeadershipReturn leadershipReturn;
+  final StallWatch stallWatch;
   final QuorumLossRecovery recovery;
   public final LeaderTermParts leaderTerms;
   public final Imports imports;
@@ -256,6 +259,7 @@ public final class NodeParts {
             successors,
             readiness::own,
             () -> traffic.vip().holds() || feeds.hasClients());
+    this.leadershipReturn = new LeadershipReturn(config, raft, members, successors, transfers);
     this.track =
         new TrackUpdater(
             config,
@@ -263,13 +267,15 @@ public final class NodeParts {
             raft,
             threads.track(),
             promotion::view,
-            feeds,
+            readiness::own,
             traffic,
             members,
+            successors,
             recovery::hasUncommittedChanges,
             transfers,
             table,
-            unwritten);
+            unwritten,
+            leadershipReturn);
     this.announcer =
         new Announcer(
             raft,
@@ -337,6 +343,7 @@ public final class NodeParts {
                 directory::warning,
                 this::halt),
             Stream.concat(Stream.of(merge), audience.beside().stream()).toList());
+    this.stallWatch = new StallWatch(this);
     this.ticks = new NodeTicks(this);
   }
 
@@ -364,9 +371,7 @@ public final class NodeParts {
   // ---- what a part tells of one that is made after it ----
 
   private Readiness vipReadiness() {
-    return traffic.isRefused(track.value())
-        ? Readiness.unavailable("keepalived refuses the VIP on this host")
-        : Readiness.READY;
+    return traffic.readiness(track.writtenValue()).worse(track.readiness());
   }
 
   private void trafficMoved() {

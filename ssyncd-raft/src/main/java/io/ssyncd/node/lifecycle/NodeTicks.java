@@ -74,6 +74,7 @@ public final class NodeTicks {
     loop.every(tick, this::tick);
     loop.every(parts.tuning.noticeEvery(), this::compareMembers);
     parts.threads.watch().every(parts.tuning.vipPoll(), parts.traffic::look);
+    parts.stallWatch.begin();
     parts.threads.keep().every(parts.tuning.vipPoll(), parts.freshness::keep);
   }
 
@@ -169,7 +170,9 @@ public final class NodeTicks {
       parts.transfers.tickVip(leadsAway(), readiness);
       parts.transfers.tickReadiness(promotion.leads(), readiness);
       if (!closing) {
-        parts.vipFollower.tick(now, vip.holds());
+        // A keepalived that was killed leaves the VIP behind, although traffic goes elsewhere.
+        parts.vipFollower.tick(now, vip.holds() && !parts.traffic.isKeepalivedGone());
+        parts.leadershipReturn.tick(promotion.view(), vip, readiness);
         parts.recovery.tick(
             now,
             promotion.view(),

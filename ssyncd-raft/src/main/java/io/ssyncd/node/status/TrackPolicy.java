@@ -1,6 +1,7 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.leader.PromotionState;
@@ -87,25 +88,51 @@ public final class TrackPolicy {
         : notReady(alone ? "no majority, and nothing was written" : "another member leads");
   }
 
+  /** How this member's readiness compares with that of the best other member. */
+  enum Rank {
+    /** No other member is strictly better. */
+    BEST,
+    /** Another member would lose fewer sessions or take over sooner. */
+    BEHIND,
+    /** Another member could serve clients that fail here. */
+    OUTDONE
+  }
+
   /**
-   * The same of a host whose sinks were written, but for something that belongs there.
+   * Lowers the value of a member that is not ready. A leader stays at {@link TrackFile#DEGRADED},
+   * above all followers, so the best member gets the VIP even if no member is ready.
    *
-   * @param missing what that is, in words; null if there is nothing
-   * @param succeeded whether another member is to lead instead, which is waited for until the
-   *     deadline
+   * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
+   *     member. It then does not attract the VIP before the deadline.
    */
-  Told lacking(
+  Told withReadiness(
       Told now,
-      @Nullable String missing,
-      boolean succeeded,
+      MemberReadiness own,
+      Rank rank,
+      boolean yielding,
       PromotionState.View view,
       long nowNanos) {
-    if (missing == null || now.value() <= TrackFile.DEGRADED) {
+    if (own.problems().isEmpty()) {
       return now;
     }
-    return succeeded && !isLate(view, nowNanos)
-        ? notReady("another member is to lead; " + missing)
-        : new Told(TrackFile.DEGRADED, missing);
+    String problems = own.describe();
+    Told told = now;
+    if (now.value() == TrackFile.READY) {
+      told =
+          yielding && !isLate(view, nowNanos)
+              ? notReady("another member is to lead; " + problems)
+              : new Told(TrackFile.DEGRADED, "not ready; " + problems);
+    }
+    // With the strict gate, the followers are in FAULT, so a lower value would help none of them.
+    if (gate == NodeConfig.Gate.STRICT || told.value() < TrackFile.NOT_READY) {
+      return told;
+    }
+    if (rank == Rank.OUTDONE) {
+      return new Told(TrackFile.OUTDONE, "another member can serve more; " + problems);
+    }
+    return rank == Rank.BEHIND && told.value() == TrackFile.NOT_READY
+        ? new Told(TrackFile.BEHIND, "another member is better prepared; " + problems)
+        : told;
   }
 
   /**
@@ -129,14 +156,6 @@ public final class TrackPolicy {
 
   private boolean isLate(PromotionState.View view, long nowNanos) {
     return nowNanos - view.electedNanos() >= deadline.toNanos();
-  }
-
-  /** The same of a host that cannot serve all, while another member can. */
-  Told outdone(Told now) {
-    int most = gate == NodeConfig.Gate.STRICT ? TrackFile.DEGRADED : TrackFile.OUTDONE;
-    return now.value() <= most
-        ? now
-        : new Told(most, "another member could serve what this host cannot");
   }
 
   private Told leading(PromotionState.View view, boolean awaited, long nowNanos) {

@@ -1,17 +1,23 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.OutOfService;
-import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.UnwrittenRecords;
+import io.ssyncd.node.leader.LeadershipReturn;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.leader.Transfers;
 import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.Successors;
+import io.ssyncd.node.readiness.Ranking;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.Traffic;
+import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
@@ -39,7 +45,8 @@ public final class TrackUpdater {
   private final ReplicatedLog raft;
   private final NodeLoop writer;
   private final Supplier<PromotionState.View> promotion;
-  private final Feeds feeds;
+  private final Supplier<MemberReadiness> readiness;
+  private final Successors successors;
   private final Traffic traffic;
   private final Members members;
   private final BooleanSupplier uncommitted;
@@ -47,6 +54,13 @@ public final class TrackUpdater {
   private final TableView table;
   private final UnwrittenRecords unwritten;
   private final TrackPolicy policy;
+  private final String self;
+  private final boolean drawsVip;
+  private final OutOfService outOfService;
+  private final VipHold hold;
+  private final LeadershipReturn leadershipReturn;
+  private volatile boolean holding;
+  private volatile boolean stalled;
   private final @Nullable TrackFile track;
   private volatile TrackPolicy.Told told = new TrackPolicy.Told(TrackFile.NOT_READY, "it starts");
 
@@ -56,17 +70,20 @@ public final class TrackUpdater {
       ReplicatedLog raft,
       NodeLoop writer,
       Supplier<PromotionState.View> promotion,
-      Feeds feeds,
+      Supplier<MemberReadiness> readiness,
       Traffic traffic,
       Members members,
+      Successors successors,
       BooleanSupplier uncommitted,
       Transfers transfers,
       TableView table,
-      UnwrittenRecords unwritten) {
+      UnwrittenRecords unwritten,
+      LeadershipReturn leadershipReturn) {
     this.raft = raft;
     this.writer = writer;
     this.promotion = promotion;
-    this.feeds = feeds;
+    this.readiness = readiness;
+    this.successors = successors;
     this.traffic = traffic;
     this.members = members;
     this.uncommitted = uncommitted;
@@ -74,6 +91,11 @@ public final class TrackUpdater {
     this.table = table;
     this.unwritten = unwritten;
     this.policy = new TrackPolicy(config, outOfService::is);
+    this.self = config.name();
+    this.drawsVip = config.promotion().drawsAddress();
+    this.outOfService = outOfService;
+    this.hold = new VipHold(config.promotion().deadline());
+    this.leadershipReturn = leadershipReturn;
     int notReady = TrackFile.notReady(config.promotion().gate());
     IntSupplier atEnd = () -> outOfService.is() ? TrackFile.KEEP_AWAY : notReady;
     this.track =
@@ -99,11 +121,10 @@ public final class TrackUpdater {
    * earlier process left there is not believed any longer when this returns.
    */
   public void begin(Duration every) {
-    TrackFile file = track;
-    if (file != null) {
+    if (track != null) {
       updateTrack();
-      awaitFirst(CompletableFuture.runAsync(() -> file.write(told.value()), writer::execute));
-      writer.every(every, () -> file.write(told.value()));
+      awaitFirst(CompletableFuture.runAsync(this::write, writer::execute));
+      writer.every(every, this::write);
     }
   }
 
@@ -133,20 +154,87 @@ public final class TrackUpdater {
     TrackPolicy.Told now =
         policy.value(
             view, raft.status(), uncommitted.getAsBoolean(), members.anyServedAlone(), nanos);
-    now = policy.lacking(now, feeds.missing(), transfers.isSucceeded(), view, nanos);
-    if (transfers.isOutdone()) {
-      now = policy.outdone(now);
-    }
+    MemberReadiness own = readiness.get();
+    boolean yielding = transfers.better() != null && !traffic.vip().holds();
+    now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
     now = policy.empty(now, whoMayServe(), view, nanos);
     if (now.value() == TrackFile.READY) {
       now = TrackPolicy.but(now, whatIsNotKnownToBeWell());
     }
+    if (drawsVip && !outOfService.is()) {
+      now = duringHandover(now, view, nanos);
+      if (now.value() == TrackFile.KEEP_AWAY && traffic.isFaulted()) {
+        now = new TrackPolicy.Told(TrackFile.OUTDONE, "waiting for keepalived to leave FAULT");
+      }
+    } else {
+      holding = false;
+    }
     TrackPolicy.Told before = told;
     told = now;
-    TrackFile file = track;
-    if (file != null && now.value() != before.value()) {
+    if (track != null && now.value() != before.value()) {
       log.info("track file: {}, {}", now.value(), now.why());
-      writer.execute(() -> file.write(told.value()));
+      writer.execute(this::write);
+    }
+  }
+
+  private TrackPolicy.Rank rank(MemberReadiness own) {
+    if (!drawsVip || own.problems().isEmpty()) {
+      return TrackPolicy.Rank.BEST;
+    }
+    if (transfers.isOutdone()) {
+      return TrackPolicy.Rank.OUTDONE;
+    }
+    return successors.any(other -> Ranking.isBetter(other, own))
+        ? TrackPolicy.Rank.BEHIND
+        : TrackPolicy.Rank.BEST;
+  }
+
+  /** Adjusts the value so that a change of leader moves the VIP at most once. */
+  private TrackPolicy.Told duringHandover(
+      TrackPolicy.Told own, PromotionState.View view, long nanos) {
+    VipWatch vip = traffic.vip();
+    if (own.value() >= TrackFile.DEGRADED) {
+      holding = false;
+      if (leadershipReturn.isPending(view, vip)) {
+        return new TrackPolicy.Told(
+            TrackFile.STANDING_BY, "just elected; the holder of the VIP may still be healthy");
+      }
+      hold.serving();
+      return own;
+    }
+    VipHold.Vip where =
+        vip.holds() ? VipHold.Vip.HERE : vip.here() ? VipHold.Vip.UNKNOWN : VipHold.Vip.ELSEWHERE;
+    holding = hold.keeps(where, !transfers.isOutdone(), isSuccessorPromoted(), nanos);
+    return holding
+        ? new TrackPolicy.Told(TrackFile.DEGRADED, "keeping the VIP until the next leader takes it")
+        : own;
+  }
+
+  private boolean isSuccessorPromoted() {
+    String leader = raft.status().leader();
+    NodeState state = leader == null || leader.equals(self) ? null : members.state(leader);
+    return state == NodeState.VERIFIED || state == NodeState.INGESTING;
+  }
+
+  /** Returns whether this member keeps the VIP for the next leader. Any thread may call it. */
+  public boolean isHoldingVip() {
+    return holding;
+  }
+
+  /**
+   * Caps the track value while the node's thread is stuck and cannot update it. The cap is not
+   * FAULT, so the VIP stays if no other member can take it. Call it on the watch thread.
+   */
+  public void stalled(boolean now) {
+    if (stalled != now) {
+      stalled = now;
+      writer.execute(this::write);
+    }
+  }
+
+  private void write() {
+    if (track != null) {
+      track.write(stalled ? Math.min(told.value(), TrackFile.OUTDONE) : told.value());
     }
   }
 
@@ -179,9 +267,16 @@ public final class TrackUpdater {
         : "the cluster holds nothing, and without promotion.vip nobody knows who serves";
   }
 
-  /** Returns the current track value, also if no track file is configured. */
-  public int value() {
-    return told.value();
+  /** Returns the value that keepalived sees, which is 0 if no track file is configured. */
+  public int writtenValue() {
+    return track == null ? TrackFile.NOT_READY : told.value();
+  }
+
+  /** Returns whether this member can attract the VIP through its track file. */
+  public Readiness readiness() {
+    return drawsVip && warning() != null
+        ? Readiness.unavailable("its track file cannot be written")
+        : Readiness.READY;
   }
 
   /** keepalived hears that this node is not ready, for good; on the thread that writes the file. */

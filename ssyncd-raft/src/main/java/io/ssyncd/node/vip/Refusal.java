@@ -4,58 +4,91 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether keepalived would rather not have the address here, whatever the track file says: it was
- * stopped, or something else that it tracks is broken, which it says by FAULT or by the priority 1,
- * the lowest that there is. With a strict gate no other host may have the address then, before
- * another one leads. On the node's thread.
+ * Decides whether keepalived would keep the VIP off this host regardless of the track file. Each
+ * cause must persist for a while, so that a reload or a busy keepalived does not move leadership.
+ * Used on the node's thread.
  */
 final class Refusal {
+  static final String NOT_RUNNING = "keepalived is not running";
+  static final String FAULT =
+      "keepalived is in FAULT because an interface, process or script that it tracks has failed";
+  static final String LOWEST_PRIORITY =
+      "keepalived has dropped to priority 1 because a check has failed";
+
+  /** Longer than a reload of keepalived, or the restart of its VRRP child. */
+  static final Duration HOST_PATIENCE = Duration.ofSeconds(1);
+
+  /** Longer than keepalived needs to read the track file and to repeat a one-second check. */
+  static final Duration STATE_PATIENCE = Duration.ofSeconds(2);
+
   /**
-   * A node that no longer leads is in FAULT by its own track file, and one whose Pound is dead may
-   * have the priority 1 by it, so nobody sees there whether another reason is gone. It is tried
-   * again after so long, if nobody is better.
+   * With a base priority of 51 or less, the track value -50 itself results in priority 1 and hides
+   * whether the check has recovered. The member is tried again after this time.
    */
   static final Duration REMEMBERED = Duration.ofMinutes(1);
 
   private final VrrpStates states;
-  private final Duration patience;
-  private @Nullable Long since;
-  private @Nullable Long fault;
-  private @Nullable Long least;
+  private final boolean usesPriority;
+  private final Persistence host = new Persistence(HOST_PATIENCE);
+  private final Persistence fault = new Persistence(STATE_PATIENCE);
+  private final Persistence lowest = new Persistence(STATE_PATIENCE);
+  private @Nullable Long lowestSeenNanos;
+  private boolean faulted;
 
   /**
-   * @param patience so long a busy keepalived may take to believe the track file
+   * @param usesPriority whether priority 1 is a refusal, as it is where the VIP follows the leader
    */
-  Refusal(VrrpStates states, Duration patience) {
+  Refusal(VrrpStates states, boolean usesPriority) {
     this.states = states;
-    this.patience = patience;
+    this.usesPriority = usesPriority;
   }
 
   /**
-   * Looks.
+   * Returns why this host cannot get the VIP, or null if nothing is known against it.
    *
-   * @param told what the track file says
+   * @param told the value in the track file
+   * @param obstacle the result of {@link HostObstacles}
    */
-  boolean stands(int told, long nowNanos) {
-    if (!states.allLeast()) {
-      least = null;
+  @Nullable String reason(int told, @Nullable String obstacle, long nowNanos) {
+    String stopped = states.allIn(VrrpState.STOP) ? NOT_RUNNING : null;
+    String known = obstacle != null ? obstacle : stopped;
+    boolean blocked = host.update(known != null, nowNanos);
+    boolean unexplained = known == null && told > TrackFile.KEEP_AWAY;
+    faulted = fault.update(unexplained && states.allIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
+    if (!usesPriority || !states.allLeast()) {
+      lowestSeenNanos = null;
     } else if (told != TrackFile.OUTDONE) {
-      least = nowNanos;
+      lowestSeenNanos = nowNanos;
     }
-    if (!states.allIn(VrrpState.FAULT, VrrpState.STOP)) {
-      since = null;
-      fault = null;
-    } else if (told > TrackFile.KEEP_AWAY || states.allIn(VrrpState.STOP)) {
-      long first = since == null ? nowNanos : since;
-      since = first;
-      fault = nowNanos - first >= patience.toNanos() ? Long.valueOf(nowNanos) : fault;
-    } else {
-      since = null;
+    boolean isLowest = lowestSeenNanos != null && nowNanos - lowestSeenNanos < REMEMBERED.toNanos();
+    boolean outranked = lowest.update(isLowest, nowNanos);
+    if (blocked) {
+      return known;
     }
-    return isRecent(least, nowNanos) || isRecent(fault, nowNanos);
+    return faulted ? FAULT : outranked ? LOWEST_PRIORITY : null;
   }
 
-  private static boolean isRecent(@Nullable Long seen, long nowNanos) {
-    return seen != null && nowNanos - seen < REMEMBERED.toNanos();
+  /**
+   * Returns whether keepalived is in FAULT for a reason that only its next state change can clear.
+   * The track file must not hold it in FAULT as well, or that change would never come.
+   */
+  boolean isFaulted() {
+    return faulted;
+  }
+
+  /** Tells whether a condition has held without interruption for a given time. */
+  private static final class Persistence {
+    private final Duration patience;
+    private @Nullable Long sinceNanos;
+
+    Persistence(Duration patience) {
+      this.patience = patience;
+    }
+
+    boolean update(boolean holds, long nowNanos) {
+      long since = sinceNanos == null ? nowNanos : sinceNanos;
+      sinceNanos = holds ? since : null;
+      return holds && nowNanos - since >= patience.toNanos();
+    }
   }
 }

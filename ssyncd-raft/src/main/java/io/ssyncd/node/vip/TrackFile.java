@@ -7,11 +7,7 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -34,8 +30,14 @@ public final class TrackFile {
   /** Service is possible; persistence is not, or not for all. */
   public static final int DEGRADED = 50;
 
+  /** Just elected: takes a VIP that its holder has abandoned, but preempts no serving member. */
+  public static final int STANDING_BY = 25;
+
   /** Another node is better. */
   public static final int NOT_READY = 0;
+
+  /** Could serve, but another member would lose fewer sessions or take over sooner. */
+  public static final int BEHIND = -25;
 
   /** Any other node is better, one that is not ready as well. */
   public static final int OUTDONE = -50;
@@ -46,14 +48,9 @@ public final class TrackFile {
   /** A write that takes longer hangs, and with it what keepalived is told. */
   private static final Duration HANGS = Duration.ofSeconds(5);
 
-  /** For all to read, and for this user to change. */
-  private static final FileAttribute<?> READABLE =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r--r--"));
-
   private static final Logger log = LoggerFactory.getLogger(TrackFile.class);
 
   private final Path file;
-  private final Path next;
   private final Path stopped;
   private final IntSupplier atEnd;
   private boolean closed;
@@ -72,7 +69,6 @@ public final class TrackFile {
    */
   public TrackFile(Path file, IntSupplier atEnd) {
     this.file = file.toAbsolutePath();
-    this.next = this.file.resolveSibling("." + this.file.getFileName() + ".next");
     this.stopped = this.file.resolveSibling(this.file.getFileName() + ".stopped");
     this.atEnd = atEnd;
   }
@@ -120,11 +116,11 @@ public final class TrackFile {
         if (Files.isSymbolicLink(stopped) && Strangers.link(stopped).isEmpty()) {
           Files.writeString(stopped, end + "\n", StandardCharsets.US_ASCII);
         } else {
-          put(stopped, end);
+          NumberFile.replace(stopped, end);
         }
         left = end;
       }
-      put(file, value);
+      NumberFile.replace(file, value);
       told = value;
       warning = null;
     } catch (IOException e) {
@@ -142,17 +138,6 @@ public final class TrackFile {
     } finally {
       writingSince = null;
     }
-  }
-
-  /** Others may have put links there, if the directory lets them: none is followed. */
-  private void put(Path to, int value) throws IOException {
-    Strangers.link(to).ifPresent(why -> log.warn("{} is {}: it is replaced", to, why));
-    if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
-      Files.deleteIfExists(next);
-    }
-    Files.createFile(next, READABLE);
-    Files.writeString(next, value + "\n", StandardCharsets.US_ASCII);
-    Files.move(next, to, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
   }
 
   private boolean takenAway() {

@@ -1,10 +1,13 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
+import java.net.InetAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -20,17 +23,14 @@ public final class Traffic implements AutoCloseable {
   /** keepalived speaks a moment before or after it moves the address. */
   private static final Duration ONCE_MORE = Duration.ofMillis(50);
 
-  private static final String REFUSED =
-      "keepalived would not have the address on this host: it is stopped, or something that it"
-          + " tracks is broken, such as a Pound that does not answer";
-
   private final VipWatch vip;
   private final NodeLoop watch;
   private final Runnable changed;
   private final @Nullable VrrpStates states;
   private final @Nullable NotifyFifo fifo;
-  private final @Nullable Refusal refusal;
-  private volatile boolean refused;
+  private final @Nullable HostObstacles obstacles;
+  private final Refusal refusal;
+  private volatile @Nullable String refused;
 
   /**
    * Has not looked yet.
@@ -47,10 +47,13 @@ public final class Traffic implements AutoCloseable {
     this.fifo =
         hears ? new NotifyFifo(following.notifyFifo().get(), config.name(), this::heard) : null;
     this.vip = new VipWatch(config.promotion().vip(), host, states);
+    boolean movesVip = !config.witness() && (hears || config.promotion().trackFile().isPresent());
+    List<InetAddress> addresses = config.promotion().vip();
+    this.obstacles =
+        movesVip ? new HostObstacles(host, addresses, hears && !addresses.isEmpty()) : null;
     this.refusal =
-        states != null && config.promotion().drawsAddress()
-            ? new Refusal(states, following.holdDown())
-            : null;
+        new Refusal(
+            states == null ? new VrrpStates(List.of()) : states, config.promotion().drawsAddress());
   }
 
   /** Looks for the first time, on the calling thread, and listens from now on. */
@@ -65,10 +68,27 @@ public final class Traffic implements AutoCloseable {
     return vip;
   }
 
-  /** See {@link Refusal}; on the node's thread. */
-  public boolean isRefused(int told) {
-    refused = refusal != null && refusal.stands(told, System.nanoTime());
-    return refused;
+  /**
+   * Returns whether keepalived would give the VIP to this host if it led. Call it on the node's
+   * thread, several times a second.
+   *
+   * @param told the value in the track file
+   */
+  public Readiness readiness(int told) {
+    String obstacle = obstacles == null ? null : obstacles.obstacle();
+    String reason = refusal.reason(told, obstacle, System.nanoTime());
+    refused = reason;
+    return reason == null ? Readiness.READY : Readiness.unavailable(reason);
+  }
+
+  /** Returns whether keepalived should be running on this host, but is not. */
+  public boolean isKeepalivedGone() {
+    return Refusal.NOT_RUNNING.equals(refused);
+  }
+
+  /** See {@link Refusal#isFaulted}. Call it on the node's thread. */
+  public boolean isFaulted() {
+    return refusal.isFaulted();
   }
 
   /** Looks; to be called some times a second. */
@@ -78,6 +98,9 @@ public final class Traffic implements AutoCloseable {
     }
     if (vip.look()) {
       changed.run();
+    }
+    if (obstacles != null) {
+      obstacles.poll();
     }
   }
 
@@ -93,9 +116,11 @@ public final class Traffic implements AutoCloseable {
     return Stream.of(
             Optional.ofNullable(vip.warning()),
             Optional.ofNullable(fifo == null ? null : fifo.warning()),
-            refused
-                ? Optional.of(WarningCode.VIP_REFUSED.with(REFUSED))
-                : Optional.<Warning>empty())
+            Optional.ofNullable(refused)
+                .map(
+                    why ->
+                        WarningCode.VIP_REFUSED.with(
+                            "This host cannot take the VIP: " + why + ".")))
         .flatMap(Optional::stream);
   }
 

@@ -2,11 +2,12 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WarningCode;
+import java.io.IOException;
 import java.net.InetAddress;
-import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,8 +38,18 @@ public final class VipWatch {
     /** Whether the address is on one of this host's interfaces. */
     boolean has(InetAddress address) throws SocketException;
 
+    /** Returns whether a process such as keepalived has a VRRP socket open. */
+    default boolean hasVrrpSocket() throws IOException {
+      return true;
+    }
+
+    /** Returns an interface on the address's subnet if all such interfaces are down. */
+    default Optional<String> downInterface(InetAddress address) throws SocketException {
+      return Optional.empty();
+    }
+
     /** Asks the kernel. */
-    Host KERNEL = address -> NetworkInterface.getByInetAddress(address) != null;
+    Host KERNEL = new KernelHost();
   }
 
   /**

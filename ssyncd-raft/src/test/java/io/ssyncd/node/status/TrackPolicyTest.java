@@ -5,13 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LoopbackCluster;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.status.TrackPolicy.Rank;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -121,19 +125,49 @@ class TrackPolicyTest {
     assertThat(policy.empty(alone, "b may serve", FOLLOWER, 10 * SECOND).value()).isZero();
   }
 
-  @Test
-  void whoLacksSessionsLeavesTheAddressToABetterOneUntilTheDeadline() {
-    TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
+  private int withProblem(
+      NodeConfig.Gate gate, int value, TrackPolicy.Rank rank, boolean yielding, long nowNanos) {
+    MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    TrackPolicy.Told before = new TrackPolicy.Told(value, "every sink was written");
+    TrackPolicy.Told after =
+        policy(gate).withReadiness(before, own, rank, yielding, verified, nowNanos);
+    if (after.value() != value) {
+      assertThat(after.why()).contains("nft: no map").doesNotContain("every sink");
+    }
+    return after.value();
+  }
+
+  @Test
+  void aLeaderThatIsNotReadyLeavesTheVipToABetterMemberUntilTheDeadline() {
+    NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
+    assertThat(withProblem(strict, 100, Rank.BEST, false, SECOND)).isEqualTo(50);
+    assertThat(withProblem(strict, 100, Rank.BEHIND, true, SECOND)).isEqualTo(-254);
+    assertThat(withProblem(strict, 100, Rank.BEHIND, true, 10 * SECOND)).isEqualTo(50);
+    assertThat(withProblem(strict, 100, Rank.OUTDONE, false, SECOND)).isEqualTo(50);
+    assertThat(withProblem(strict, -254, Rank.OUTDONE, false, SECOND)).isEqualTo(-254);
+  }
+
+  @Test
+  void thePriorityGateOrdersFollowersByReadiness() {
+    NodeConfig.Gate priority = NodeConfig.Gate.PRIORITY;
+    assertThat(withProblem(priority, 0, Rank.BEST, false, SECOND)).isZero();
+    assertThat(withProblem(priority, 0, Rank.BEHIND, false, SECOND)).isEqualTo(-25);
+    assertThat(withProblem(priority, 0, Rank.OUTDONE, false, SECOND)).isEqualTo(-50);
+    assertThat(withProblem(priority, 100, Rank.BEHIND, false, SECOND)).isEqualTo(50);
+    assertThat(withProblem(priority, -254, Rank.OUTDONE, false, SECOND)).isEqualTo(-254);
+  }
+
+  @Test
+  void aDeliberateCostLeavesTheValueAlone() {
+    MemberReadiness own =
+        MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberate()));
     TrackPolicy.Told ready = new TrackPolicy.Told(100, "written");
-    String why = "http f1 lacks 5";
-    assertThat(policy.lacking(ready, null, true, verified, SECOND)).isEqualTo(ready);
-    assertThat(policy.lacking(ready, why, true, verified, SECOND).value()).isEqualTo(-254);
-    assertThat(policy.lacking(ready, why, false, verified, SECOND).value()).isEqualTo(50);
-    assertThat(policy.lacking(ready, why, true, verified, 10 * SECOND))
-        .isEqualTo(new TrackPolicy.Told(50, why));
-    TrackPolicy.Told away = new TrackPolicy.Told(-254, "it starts");
-    assertThat(policy.lacking(away, why, false, verified, SECOND)).isEqualTo(away);
+    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    assertThat(
+            policy(NodeConfig.Gate.STRICT)
+                .withReadiness(ready, own, Rank.BEST, false, verified, SECOND))
+        .isEqualTo(ready);
   }
 
   @Test

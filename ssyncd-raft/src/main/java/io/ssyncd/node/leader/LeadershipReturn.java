@@ -1,0 +1,91 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.members.Members;
+import io.ssyncd.node.members.Successors;
+import io.ssyncd.node.vip.VipWatch;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * After an unplanned election, hands leadership to a healthy member that holds the VIP, so that the
+ * VIP does not have to move. The holder is either the old leader, which had only paused, or the
+ * member that keepalived chose while the election was running.
+ *
+ * <p>Meanwhile the new leader does not wait to be promoted. It only uses a track value that takes
+ * an abandoned VIP and preempts no serving member, so a real crash is not handled later. Used on
+ * the node's thread.
+ */
+public final class LeadershipReturn {
+  /** Counted from the election, which takes at least 0.4 s of a pause by default. */
+  static final Duration WINDOW = Duration.ofMillis(1500);
+
+  private static final Logger log = LoggerFactory.getLogger(LeadershipReturn.class);
+
+  private final NodeConfig config;
+  private final ReplicatedLog raft;
+  private final Members members;
+  private final Successors successors;
+  private final Transfers transfers;
+  private CompletableFuture<Void> transfer = CompletableFuture.completedFuture(null);
+  private long transferTerm = -1;
+
+  public LeadershipReturn(
+      NodeConfig config,
+      ReplicatedLog raft,
+      Members members,
+      Successors successors,
+      Transfers transfers) {
+    this.config = config;
+    this.raft = raft;
+    this.members = members;
+    this.successors = successors;
+    this.transfers = transfers;
+  }
+
+  /** Returns whether this member leads but must not take the VIP from its holder yet. */
+  public boolean isPending(PromotionState.View view, VipWatch vip) {
+    Duration wait = transfer.isDone() ? WINDOW : config.promotion().deadline();
+    return view.leads()
+        && config.promotion().drawsAddress()
+        && !vip.here()
+        && System.nanoTime() - view.electedNanos() < wait.toNanos()
+        && raft.wasElectedAfterTimeout()
+        && members.known().stream().anyMatch(this::heldVip);
+  }
+
+  /** Starts the handover, at most once per term. */
+  public void tick(PromotionState.View view, VipWatch vip, MemberReadiness own) {
+    long term = raft.status().term();
+    if (term == transferTerm || !isPending(view, vip)) {
+      return;
+    }
+    // The last notice of a leader that crashed or is still paused does not say FOLLOWER.
+    String holder = successors.vipHolder(own).orElse(null);
+    if (holder != null && members.state(holder) == NodeState.FOLLOWER) {
+      log.info("{} holds the VIP and can serve. Handing leadership to it.", holder);
+      transferTerm = term;
+      transfer =
+          transfers
+              .to(holder)
+              .whenComplete(
+                  (done, error) -> {
+                    if (error != null) {
+                      log.warn(
+                          "The handover to {} failed, so the VIP moves to this member: {}",
+                          holder,
+                          error.toString());
+                    }
+                  });
+    }
+  }
+
+  private boolean heldVip(Members.Known known) {
+    return known.holdsVip() && !known.name().equals(config.name());
+  }
+}

@@ -1,0 +1,112 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.log.Role;
+import io.ssyncd.node.vip.HeartbeatFile;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Moves the VIP away from a member whose node thread is stuck. That thread drives the heartbeat
+ * file, which keepalived checks. The Raft threads would keep such a member the leader, so the watch
+ * thread also hands leadership over and lowers the track value.
+ *
+ * <p>The watch thread counts its own checks instead of measuring time. A pause of the whole process
+ * therefore does not count as a stall; Raft's election timeout covers that case.
+ */
+final class StallWatch {
+  private static final Duration INTERVAL = Duration.ofMillis(250);
+
+  /** The shortest stall, 1.5 s. A pause of one second must not move the VIP. */
+  private static final int MIN_MISSED = 6;
+
+  /** An operator who sets a long election timeout expects long pauses. */
+  private static final int ELECTION_TIMEOUTS = 3;
+
+  private static final Logger log = LoggerFactory.getLogger(StallWatch.class);
+
+  private final NodeParts parts;
+  private final @Nullable HeartbeatFile heartbeat;
+  private final long maxMissed;
+  private final AtomicInteger missed = new AtomicInteger();
+
+  /** Keeps at most one write queued while the disk hangs. */
+  private final AtomicBoolean writeQueued = new AtomicBoolean();
+
+  // Owned by the watch thread.
+  private boolean stalled;
+  private long nextTransferNanos = System.nanoTime();
+
+  StallWatch(NodeParts parts) {
+    this.parts = parts;
+    this.heartbeat = HeartbeatFile.of(parts.config).orElse(null);
+    Duration timeouts = parts.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
+    this.maxMissed = Math.max(MIN_MISSED, timeouts.dividedBy(INTERVAL));
+  }
+
+  void begin() {
+    if (heartbeat != null) {
+      parts.threads.node().every(INTERVAL, this::beat);
+      if (parts.config.promotion().drawsAddress()) {
+        parts.threads.watch().every(INTERVAL, this::check);
+      }
+    }
+  }
+
+  /** Removes the heartbeat file. Call it on the track file's thread. */
+  void close() {
+    if (heartbeat != null) {
+      heartbeat.close();
+    }
+  }
+
+  private void beat() {
+    missed.set(0);
+    HeartbeatFile file = heartbeat;
+    if (file != null && writeQueued.compareAndSet(false, true)) {
+      parts
+          .threads
+          .track()
+          .execute(
+              () -> {
+                writeQueued.set(false);
+                file.renew();
+              });
+    }
+  }
+
+  private void check() {
+    boolean before = stalled;
+    stalled = missed.incrementAndGet() > maxMissed;
+    if (stalled && !before) {
+      log.error(
+          "The node thread has made no progress for {} ms. This member gives up the VIP if another"
+              + " one can serve. Restart the daemon if it does not recover.",
+          INTERVAL.toMillis() * maxMissed);
+    } else if (before && !stalled) {
+      log.info("The node thread is running again.");
+    }
+    boolean leads = stalled && parts.raft.status().role() == Role.LEADER;
+    parts.track.stalled(stalled && !leads);
+    if (leads && System.nanoTime() - nextTransferNanos >= 0) {
+      parts.successors.best().ifPresent(this::handOver);
+    }
+  }
+
+  private void handOver(String successor) {
+    nextTransferNanos = System.nanoTime() + parts.tuning.transferPause().toNanos();
+    var unused =
+        parts
+            .raft
+            .transfer(successor)
+            .whenComplete(
+                (done, error) -> {
+                  if (error != null) {
+                    log.warn("The handover to {} failed: {}", successor, error.toString());
+                  }
+                });
+  }
+}

@@ -1,0 +1,64 @@
+package io.ssyncd.node.status;
+
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides how long a member that stops leading keeps the VIP. Without this hold, its priority would
+ * fall to that of the other followers before the new leader's rises. keepalived would then move the
+ * VIP to a third member or, with the strict gate, remove it everywhere. Used on the node's thread.
+ */
+final class VipHold {
+  /**
+   * How long a promoted leader may take to preempt the holder. keepalived needs 0.7 s with {@code
+   * advert_int 0.2}. With slower adverts or {@code nopreempt}, the end of the hold moves the VIP,
+   * and the new leader already has the highest priority by then.
+   */
+  static final Duration PREEMPTION = Duration.ofMillis(1500);
+
+  /** Where the VIP is, as far as this member knows. */
+  enum Vip {
+    HERE,
+    ELSEWHERE,
+    UNKNOWN
+  }
+
+  private final Duration limit;
+  private boolean served;
+  private @Nullable Long sinceNanos;
+  private @Nullable Long promotedNanos;
+
+  /**
+   * @param deadline {@code promotion.deadline}, after which a new leader takes the VIP regardless
+   */
+  VipHold(Duration deadline) {
+    this.limit = deadline.plus(PREEMPTION);
+  }
+
+  /** Records that this member claims the VIP in its own right, so a hold may follow. */
+  void serving() {
+    served = true;
+    sinceNanos = null;
+    promotedNanos = null;
+  }
+
+  /**
+   * Returns whether this member, which no longer claims the VIP, still keeps it.
+   *
+   * @param canServe false if clients fail here, which limits the hold to {@link
+   *     Readiness#MAX_DELAY}
+   * @param successorPromoted whether another member leads and has written its sinks
+   */
+  boolean keeps(Vip vip, boolean canServe, boolean successorPromoted, long nowNanos) {
+    long since = sinceNanos == null ? nowNanos : sinceNanos;
+    long promoted = promotedNanos == null ? nowNanos : promotedNanos;
+    sinceNanos = since;
+    promotedNanos = successorPromoted ? promoted : null;
+    boolean expired = nowNanos - since >= (canServe ? limit : Readiness.MAX_DELAY).toNanos();
+    boolean preempted =
+        successorPromoted && (vip == Vip.UNKNOWN || nowNanos - promoted >= PREEMPTION.toNanos());
+    served &= vip != Vip.ELSEWHERE && !expired && !preempted;
+    return served;
+  }
+}

@@ -1,0 +1,75 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.node.NodeConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The file by which {@code deploy/keepalived/ssyncd-alive} detects a hung daemon. It holds the
+ * host's uptime at the last heartbeat, in hundredths of a second, so a step of the wall clock
+ * cannot age it. The check passes if the file is missing. Used only on the track file's thread.
+ */
+public final class HeartbeatFile {
+  private static final Path UPTIME = Path.of("/proc/uptime");
+  private static final Logger log = LoggerFactory.getLogger(HeartbeatFile.class);
+
+  private final Path file;
+  private boolean failing;
+  private boolean closed;
+
+  HeartbeatFile(Path file) {
+    this.file = file.toAbsolutePath();
+  }
+
+  /** Returns the heartbeat beside the track file, or else beside the notify FIFO. */
+  public static Optional<HeartbeatFile> of(NodeConfig config) {
+    return config
+        .promotion()
+        .trackFile()
+        .or(() -> config.promotion().following().notifyFifo())
+        .filter(beside -> !config.witness())
+        .map(beside -> new HeartbeatFile(beside.resolveSibling(beside.getFileName() + ".alive")));
+  }
+
+  /** Records a heartbeat. If that fails, removes the file, which would otherwise report a hang. */
+  public void renew() {
+    if (closed) {
+      return;
+    }
+    try {
+      NumberFile.replace(file, uptime());
+      failing = false;
+    } catch (IOException e) {
+      if (!failing) {
+        log.warn("Cannot write {}, so keepalived cannot detect a hung daemon: {}", file, "" + e);
+      }
+      failing = true;
+      remove();
+    }
+  }
+
+  /** Removes the file and ignores later heartbeats. */
+  public void close() {
+    closed = true;
+    remove();
+  }
+
+  private void remove() {
+    try {
+      Files.deleteIfExists(file);
+    } catch (IOException e) {
+      log.debug("Cannot remove {}", file, e);
+    }
+  }
+
+  /** The first field of /proc/uptime always has two decimals. */
+  private static long uptime() throws IOException {
+    String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
+    return Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", ""));
+  }
+}

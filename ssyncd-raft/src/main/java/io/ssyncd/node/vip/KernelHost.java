@@ -1,0 +1,60 @@
+package io.ssyncd.node.vip;
+
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.InterfaceAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** Reads the state of this network namespace from the kernel. It needs no privileges. */
+final class KernelHost implements VipWatch.Host {
+  private static final List<Path> RAW_SOCKETS =
+      List.of(Path.of("/proc/net/raw"), Path.of("/proc/net/raw6"));
+
+  /** The local port of a raw socket is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH. */
+  private static final Pattern VRRP_SOCKET = Pattern.compile("(?m)^ *\\d+: [0-9A-F]+:00(70|33) ");
+
+  @Override
+  public boolean has(InetAddress address) throws SocketException {
+    return NetworkInterface.getByInetAddress(address) != null;
+  }
+
+  @Override
+  public boolean hasVrrpSocket() throws IOException {
+    for (Path table : RAW_SOCKETS) {
+      if (Files.exists(table) && VRRP_SOCKET.matcher(Files.readString(table)).find()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public Optional<String> downInterface(InetAddress address) throws SocketException {
+    Optional<String> down = Optional.empty();
+    for (NetworkInterface each : Collections.list(NetworkInterface.getNetworkInterfaces())) {
+      if (each.getInterfaceAddresses().stream().anyMatch(own -> isOnSubnet(address, own))) {
+        if (each.isUp()) {
+          return Optional.empty();
+        }
+        down = Optional.of(each.getName());
+      }
+    }
+    return down;
+  }
+
+  private static boolean isOnSubnet(InetAddress address, InterfaceAddress own) {
+    byte[] one = address.getAddress();
+    byte[] other = own.getAddress().getAddress();
+    int hostBits = one.length * Byte.SIZE - own.getNetworkPrefixLength();
+    return one.length == other.length
+        && new BigInteger(1, one).xor(new BigInteger(1, other)).bitLength() <= hostBits;
+  }
+}
