@@ -4,6 +4,8 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.Intake;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.DropWatermark;
 import io.ssyncd.table.SessionTable;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,6 +45,15 @@ public final class TableIntake implements Intake {
     long index = table.appliedIndex() + 1;
     table.apply(
         index, EntryCodec.encode(new Entry.Batch(MEMBER, 1, ++sequence, List.of(mutation))));
+  }
+
+  /** Leaves what a member knows of an earlier clear or purge after it has read a snapshot. */
+  public synchronized void watermark(Scope scope, long atMs) {
+    UUID request =
+        new DropWatermark(DropWatermark.Target.of(scope.kind(), scope), atMs).newRequestId();
+    table.apply(
+        table.appliedIndex() + 1,
+        EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)));
   }
 
   /** From now on everything is dropped, or nothing any more. */

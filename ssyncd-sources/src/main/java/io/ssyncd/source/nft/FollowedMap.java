@@ -199,7 +199,7 @@ final class FollowedMap {
     OpaqueRecord record = here.toRecord();
     SessionRecord held = reporter.table().get(record.key());
     if (held == null) {
-      return !first || !isLeftOver(record) || outdated(index);
+      return !first || !(isLeftOver(record) || predatesWatermark(record)) || outdated(index);
     }
     long heldEndMs = endMs(held, here);
     long later = endMs - heldEndMs;
@@ -248,6 +248,12 @@ final class FollowedMap {
   private boolean isLeftOver(OpaqueRecord here) {
     OptionalLong dropped = reporter.table().droppedAtMs(here.key());
     return dropped.isPresent() && here.usedMs() + NOISE_MS < dropped.getAsLong();
+  }
+
+  /** Whether it may have been cleared or purged while this daemon was down. */
+  private boolean predatesWatermark(OpaqueRecord here) {
+    OptionalLong watermark = reporter.table().dropWatermarkMs(here.key().scope());
+    return watermark.isPresent() && here.usedMs() + NOISE_MS < watermark.getAsLong();
   }
 
   /** By how much the end of a busy client has to move to be told. */

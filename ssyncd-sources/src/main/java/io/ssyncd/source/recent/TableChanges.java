@@ -6,7 +6,6 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.Reporter;
 import java.io.IOException;
 import java.util.List;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /** Turns one look at a table into changes, and brings what is known of it up to date. */
@@ -94,8 +93,11 @@ final class TableChanges {
 
   /** The row was left here when its entry went, while another member led. */
   private boolean isOutOfDate(RecentEntry entry) throws IOException, InterruptedException {
-    OptionalLong dropped = reporter.table().droppedAtMs(entry.key());
-    return dropped.isPresent() && entry.lastSeenMs() + now().tickMs() + 1 < dropped.getAsLong();
+    long droppedMs =
+        Math.max(
+            reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
+            reporter.table().dropWatermarkMs(entry.key().scope()).orElse(Long.MIN_VALUE));
+    return droppedMs != Long.MIN_VALUE && entry.lastSeenMs() + now().tickMs() + 1 < droppedMs;
   }
 
   private boolean missing(List<KnownRow> absent) {

@@ -176,6 +176,16 @@ class FollowedMapTest {
   }
 
   @Test
+  void anElementThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
+    intake.watermark(key().scope(), steadyMs);
+
+    assertThat(look(ONE, LIFE - 10_000)).isEmpty();
+    assertThat(look(ONE, LIFE - 10_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(look(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
   void staleElementOmittedFromTheFirstListingDoesNotOverwriteANewerBackend() {
     hold(TWO, LIFE);
     lookWithoutTheElement();

@@ -86,6 +86,16 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
+  void aRowThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
+    intake.watermark(key(A).scope(), System.currentTimeMillis());
+    files.set("T", Rows.print(A, 0, then), Rows.print(B, 0, kernel.jiffies() + 250));
+    source.start(intake);
+    await().until(() -> held(B) != null);
+    looked();
+    assertThat(held(A)).isNull();
+  }
+
+  @Test
   void aTableThatIsMadeAnewIsWrittenBackAndDeletesNothing() {
     startWith(Rows.print(A, 64, then), Rows.print(B, 64, then));
     files.anew("T");
