@@ -12,6 +12,7 @@ import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.net.BindException;
@@ -149,7 +150,7 @@ public final class Main implements Callable<Integer> {
       settings = SettingsFile.read(file);
     } catch (SettingsException e) {
       e.problems().forEach(Main::say);
-      return Exit.CONFIGURATION;
+      return DiskErrors.isCauseOf(e) ? Exit.TRY_AGAIN : Exit.CONFIGURATION;
     }
     if (check) {
       List<String> unfit = settings.data().isPresent() ? OpenData.objections(settings) : List.of();
@@ -189,7 +190,9 @@ public final class Main implements Callable<Integer> {
       return new Daemon(settings, files, true).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
       return refused(
-          mayPass(e) || mayPass(e.getCause()) ? Exit.TRY_AGAIN : Exit.CONFIGURATION,
+          mayPass(e) || mayPass(e.getCause()) || DiskErrors.isCauseOf(e)
+              ? Exit.TRY_AGAIN
+              : Exit.CONFIGURATION,
           settings.node().name() + " does not start: " + e.getMessage());
     }
   }
@@ -211,13 +214,12 @@ public final class Main implements Callable<Integer> {
    * Whether systemd has to start the daemon again. At boot an address or a name can come after it;
    * another daemon may end that has the directory or the control socket. Files fail in passing as
    * well (a full disk, one that is read-only until it is checked), but for those that the JDK has a
-   * subclass for: missing, forbidden. A disk that fails while it is read has no class of its own.
+   * subclass for: missing, forbidden.
    */
   private static boolean mayPass(@Nullable Throwable cause) {
     return cause instanceof BindException
         || cause instanceof UnknownHostException
-        || (cause != null && cause.getClass() == FileSystemException.class)
-        || (cause != null && "Input/output error".equals(cause.getMessage()));
+        || (cause != null && cause.getClass() == FileSystemException.class);
   }
 
   private static Logger log() {

@@ -1,10 +1,12 @@
 package io.ssyncd.log;
 
+import io.ssyncd.log.io.DiskErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.InvalidKeyException;
 import java.security.NoSuchAlgorithmException;
@@ -47,7 +49,7 @@ public final class SharedKey {
    *     owner's, who has to be this user or root; names the file and what to do, never its content
    */
   public static SharedKey read(Path file) throws IOException {
-    if (!Files.exists(file)) {
+    if (!DiskErrors.isAccessible(file)) {
       throw new IOException(
           "the key file "
               + file
@@ -55,7 +57,7 @@ public final class SharedKey {
               + file
               + ")");
     }
-    if (!Files.isRegularFile(file)) {
+    if (!Files.readAttributes(file, BasicFileAttributes.class).isRegularFile()) {
       throw new IOException("the key file " + file + " is no regular file");
     }
     requirePrivate(file);

@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a daemon does not start with: exit code 78 (75 if it may pass), and a message. */
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -116,6 +118,29 @@ class RefusedStartTest {
 
     assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.output()).contains("Input/output error");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "cluster { include \"%s\" }",
+        "cluster.key-file = \"%s\"",
+        "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
+      })
+  void aReadErrorInAFileThatTheConfigurationNamesIsTriedAgain(String line) throws IOException {
+    Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
+    Member member = one(spec().line(line.formatted(file)));
+
+    assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    assertThat(member.output()).contains("unreadable.conf", "Input/output error");
+  }
+
+  @Test
+  void aReadErrorInTheConfigurationIsTriedAgain() throws IOException {
+    Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
+
+    assertThat(exitOf(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
+    assertThat(dir.resolve("output")).content().contains("Input/output error");
   }
 
   @Test

@@ -40,7 +40,8 @@ public final class ConfigSource {
       String text = ConfigText.of(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
-          ? ConfigFactory.parseFile(file.toFile(), options.setAllowMissing(false))
+          ? ConfigFactory.parseFile(
+              file.toFile(), options.setAllowMissing(false).setIncluder(new CheckedIncluder(null)))
           : ConfigFactory.parseString(
               text,
               options
@@ -52,7 +53,7 @@ public final class ConfigSource {
     } catch (AccessDeniedException e) {
       throw new SettingsException(List.of(file + ": this user may not read it"));
     } catch (IOException e) {
-      throw new SettingsException(List.of(file + ": cannot be read: " + e));
+      throw new SettingsException(file + ": cannot be read: " + e, e);
     } catch (ConfigException e) {
       throw unreadable(file, e);
     }
@@ -91,6 +92,6 @@ public final class ConfigSource {
   private static SettingsException unreadable(Path file, ConfigException e) {
     String where = e.origin() == null ? file.toString() : Section.place(e.origin());
     String what = String.valueOf(e.getMessage()).replaceFirst("^.*?: \\d+: ", "");
-    return new SettingsException(List.of(where + ": " + what));
+    return new SettingsException(where + ": " + what, e);
   }
 }

@@ -14,6 +14,12 @@ public final class SettingsException extends Exception {
     this.problems = List.copyOf(problems);
   }
 
+  /** A file could not be read or parsed. */
+  SettingsException(String problem, Throwable cause) {
+    super(problem, cause);
+    this.problems = List.of(problem);
+  }
+
   /** All that is wrong, in the order of the file. */
   public List<String> problems() {
     return problems;

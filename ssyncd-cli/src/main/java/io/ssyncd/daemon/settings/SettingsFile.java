@@ -14,6 +14,7 @@ import io.ssyncd.node.NodeConfig.Promotion;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,7 +86,12 @@ public final class SettingsFile {
     if (!ssyncd.present() && reader.problems.isEmpty()) {
       throw new SettingsException(List.of(file + ": ssyncd is missing: ssyncd { node = ... }"));
     }
-    Settings settings = reader.settings(ssyncd);
+    Settings settings;
+    try {
+      settings = reader.settings(ssyncd);
+    } catch (UncheckedIOException e) {
+      throw new SettingsException(file + ": " + e.getMessage(), e);
+    }
     root.end();
     if (!reader.problems.isEmpty()) {
       throw new SettingsException(reader.problems);

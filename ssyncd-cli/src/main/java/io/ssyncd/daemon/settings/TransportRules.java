@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.tls.Credentials;
 import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
@@ -9,6 +10,7 @@ import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
@@ -41,6 +43,7 @@ final class TransportRules {
     try {
       return Optional.of(SharedKey.read(file));
     } catch (IOException e) {
+      abortOnDiskError(e);
       cluster.wrong("key-file", "cannot be used: " + e.getMessage());
       return Optional.empty();
     }
@@ -93,6 +96,7 @@ final class TransportRules {
 
   private void load(Section tls, TlsFiles files, MemberName self) {
     List<CredentialsException> unread = Credentials.unread(files);
+    unread.forEach(TransportRules::abortOnDiskError);
     if (!unread.isEmpty()) {
       unread.forEach(each -> tls.wrong(each.part().word(), String.valueOf(each.getMessage())));
       return;
@@ -104,6 +108,7 @@ final class TransportRules {
           .endsSoon(Instant.now())
           .ifPresent(text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.with(text)));
     } catch (CredentialsException e) {
+      abortOnDiskError(e);
       tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
     }
   }
@@ -133,6 +138,13 @@ final class TransportRules {
   static boolean isReadable(LogConfig log) {
     return log.tls().isEmpty()
         && !log.members().values().stream().allMatch(member -> isLoopback(member.host()));
+  }
+
+  /** A disk error is no mistake in the configuration, so it is not listed among those. */
+  private static void abortOnDiskError(Exception e) {
+    if (DiskErrors.isCauseOf(e)) {
+      throw new UncheckedIOException(e.getMessage(), new IOException(e));
+    }
   }
 
   private static boolean isLoopback(String host) {

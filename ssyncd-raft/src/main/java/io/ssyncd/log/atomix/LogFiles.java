@@ -10,9 +10,13 @@ import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.LogCheck;
 import io.ssyncd.log.atomix.disk.ReplacedFiles;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.io.DiskErrors;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessMode;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /** The directory of a log: its checks, how Atomix is to use it, what it holds. */
@@ -38,11 +42,23 @@ final class LogFiles {
   void prepare() throws LogRefusedException {
     try {
       create(directory.toAbsolutePath());
+      if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
+        throw new LogRefusedException(directory + " cannot be the log's directory: not writable");
+      }
     } catch (IOException e) {
       throw new LogRefusedException(directory + " cannot be the log's directory: " + e, e);
     }
-    if (!Files.isWritable(directory)) {
-      throw new LogRefusedException(directory + " cannot be the log's directory: not writable");
+  }
+
+  /** Atomix drops the cause if it cannot read its lock file, which would hide a disk error. */
+  private void requireReadableLock() throws LogRefusedException {
+    Path lock = directory.resolve("." + PREFIX + ".lock");
+    try (InputStream in = Files.newInputStream(lock)) {
+      int unused = in.read();
+    } catch (NoSuchFileException firstStart) {
+      // Atomix creates it.
+    } catch (IOException e) {
+      throw new LogRefusedException(lock + " cannot be read: " + e, e);
     }
   }
 
@@ -69,6 +85,7 @@ final class LogFiles {
     } catch (IOException e) {
       throw new LogRefusedException(directory + " cannot be cleaned up: " + e, e);
     }
+    requireReadableLock();
     SnapshotCheck snapshots = new SnapshotCheck(directory);
     snapshots.read();
     LogCheck log = new LogCheck(directory, PREFIX, MAX_ENTRY_BYTES);
@@ -76,6 +93,7 @@ final class LogFiles {
     try {
       last = log.check(ledgers, snapshots.newest());
     } catch (LogRefusedException e) {
+      snapshots.requireNoDiskError();
       throw snapshots.damage() == null
           ? e
           : new LogRefusedException(snapshots.damage() + ". Without it: " + e.getMessage(), e);

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix;
 import io.atomix.storage.buffer.Buffer;
 import io.atomix.storage.buffer.FileBuffer;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.io.DiskErrors;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -39,6 +40,7 @@ final class SnapshotCheck {
   private final Path directory;
   private final Map<Path, String> damaged = new TreeMap<>();
   private long newest;
+  private @Nullable LogRefusedException diskError;
 
   SnapshotCheck(Path directory) {
     this.directory = directory;
@@ -59,6 +61,9 @@ final class SnapshotCheck {
         } catch (IOException | RuntimeException e) {
           // Atomix' buffers throw whatever they like at bytes that are no snapshot.
           damaged.put(file, String.valueOf(e.getMessage()));
+          if (DiskErrors.isCauseOf(e)) {
+            diskError = new LogRefusedException(file + " cannot be read: " + e.getMessage(), e);
+          }
         }
       }
     } catch (IOException e) {
@@ -94,6 +99,17 @@ final class SnapshotCheck {
           file.getKey(),
           file.getValue(),
           aside);
+    }
+  }
+
+  /**
+   * For a log that is incomplete without the snapshots that could not be read.
+   *
+   * @throws LogRefusedException if a disk error was the reason, so that no damage is proven
+   */
+  void requireNoDiskError() throws LogRefusedException {
+    if (diskError != null) {
+      throw diskError;
     }
   }
 

@@ -145,7 +145,9 @@ public record Credentials(
     } catch (java.nio.file.AccessDeniedException e) {
       throw problem(part, file, "may not be read by this user");
     } catch (IOException e) {
-      throw problem(part, file, String.valueOf(e.getMessage()));
+      CredentialsException unreadable = problem(part, file, String.valueOf(e.getMessage()));
+      unreadable.initCause(e);
+      throw unreadable;
     }
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.node.base;
 
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -11,6 +12,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessMode;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -91,9 +93,14 @@ public final class DataDirectory implements AutoCloseable {
     } catch (IOException e) {
       throw new LogRefusedException("the data directory " + directory + " cannot be made: " + e, e);
     }
-    if (!Files.isWritable(directory)) {
+    try {
+      if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
+        throw new LogRefusedException(
+            "the data directory " + directory + " is not writable for this user");
+      }
+    } catch (IOException e) {
       throw new LogRefusedException(
-          "the data directory " + directory + " is not writable for this user");
+          "the data directory " + directory + " is not writable: " + e, e);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.io.DiskErrors;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -37,11 +38,8 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
 
   /** They are made before the log is. */
   private static void requireUnlessNew(Path directory, String name) throws LogRefusedException {
-    if (Files.exists(directory.resolve(name))) {
-      return;
-    }
     try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
-      if (logs.iterator().hasNext()) {
+      if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
         throw new LogRefusedException(
             directory.resolve(name)
                 + " is missing beside a log, so that this member does not know what it has"

@@ -1,0 +1,36 @@
+package io.ssyncd.daemon.settings;
+
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigIncludeContext;
+import com.typesafe.config.ConfigIncluder;
+import com.typesafe.config.ConfigObject;
+import io.ssyncd.log.io.DiskErrors;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reports a disk error in an included file. The library would treat the file as missing, and so
+ * read an incomplete configuration.
+ *
+ * @param library the library's own includer, which it supplies through {@link #withFallback}
+ */
+record CheckedIncluder(@Nullable ConfigIncluder library) implements ConfigIncluder {
+  @Override
+  public ConfigIncluder withFallback(ConfigIncluder fallback) {
+    return library == null ? new CheckedIncluder(fallback) : this;
+  }
+
+  @Override
+  public ConfigObject include(ConfigIncludeContext context, String what) {
+    ConfigIncluder includer = Objects.requireNonNull(library);
+    try {
+      return includer.include(
+          context.setParseOptions(context.parseOptions().setAllowMissing(false)), what);
+    } catch (ConfigException.IO e) {
+      if (DiskErrors.isCauseOf(e)) {
+        throw e;
+      }
+      return includer.include(context, what);
+    }
+  }
+}

@@ -1,0 +1,76 @@
+package io.ssyncd.log.io;
+
+import java.io.FileNotFoundException;
+import java.io.IOException;
+import java.nio.file.AccessMode;
+import java.nio.file.FileSystemException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recognises errors of the disk or the file system, after which a retry can succeed. A wrong path,
+ * missing permissions and damaged contents are not such errors.
+ *
+ * <p>Java does not expose {@code errno}, and the C library translates its messages, so the type and
+ * the origin of an exception decide wherever they can.
+ */
+public final class DiskErrors {
+  /** Causes can form a cycle. */
+  private static final int MAX_CAUSES = 32;
+
+  /** Mistakes in a path for which Java has no exception class. */
+  private static final List<String> WRONG_PATH =
+      List.of(
+          "Is a directory",
+          "Not a directory",
+          "Too many levels of symbolic links",
+          "File name too long",
+          "Operation not permitted");
+
+  private DiskErrors() {}
+
+  /** Whether the exception or one of its causes is a disk error. */
+  public static boolean isCauseOf(@Nullable Throwable failure) {
+    return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+        .limit(MAX_CAUSES)
+        .anyMatch(DiskErrors::isDiskError);
+  }
+
+  private static boolean isDiskError(Throwable error) {
+    String message = String.valueOf(error.getMessage());
+    if (error instanceof FileNotFoundException) {
+      // java.io throws this class whatever made open(2) fail.
+      return message.endsWith("(Input/output error)");
+    }
+    boolean fromSystemCall =
+        error.getClass() == FileSystemException.class
+            || (error.getClass() == IOException.class && isThrownByNativeCode(error));
+    return fromSystemCall && WRONG_PATH.stream().noneMatch(message::contains);
+  }
+
+  private static boolean isThrownByNativeCode(Throwable error) {
+    StackTraceElement[] stack = error.getStackTrace();
+    return stack.length > 0 && stack[0].isNativeMethod();
+  }
+
+  /**
+   * Whether the file exists and allows these kinds of access. {@code Files.exists} and {@code
+   * Files.isWritable} return false after a disk error as well.
+   *
+   * @throws IOException after a disk error, and for write access to a read-only file system
+   */
+  public static boolean isAccessible(Path file, AccessMode... modes) throws IOException {
+    try {
+      file.getFileSystem().provider().checkAccess(file, modes);
+      return true;
+    } catch (IOException e) {
+      if (isCauseOf(e)) {
+        throw e;
+      }
+      return false;
+    }
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.log.io;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DiskErrorsTest {
+  /** Reading it from the start fails with EIO, because address 0 is not mapped. */
+  private static final Path UNREADABLE = Path.of("/proc/self/mem");
+
+  @TempDir Path directory;
+
+  private static Throwable viaChannel(Path file) {
+    return catchThrowable(() -> Files.readAllBytes(file));
+  }
+
+  private static Throwable viaStream(Path file) {
+    return catchThrowable(
+        () -> {
+          try (InputStream in = new FileInputStream(file.toFile())) {
+            assertThat(in.read()).isNegative();
+          }
+        });
+  }
+
+  @Test
+  void recognisesAFailedReadAtAnyDepth() {
+    assertThat(DiskErrors.isCauseOf(viaChannel(UNREADABLE))).isTrue();
+    Throwable wrapped = new Exception(new RuntimeException(viaStream(UNREADABLE)));
+    assertThat(DiskErrors.isCauseOf(wrapped)).isTrue();
+  }
+
+  @Test
+  void recognisesAFullDisk() {
+    Throwable full = catchThrowable(() -> Files.write(Path.of("/dev/full"), new byte[1]));
+    assertThat(DiskErrors.isCauseOf(full)).isTrue();
+  }
+
+  @Test
+  void ignoresWrongPaths() throws IOException {
+    Path belowAFile = Files.createFile(directory.resolve("file")).resolve("below");
+    for (Path wrong : new Path[] {directory, directory.resolve("missing"), belowAFile}) {
+      assertThat(viaChannel(wrong)).isNotNull().matches(e -> !DiskErrors.isCauseOf(e));
+      assertThat(viaStream(wrong)).isNotNull().matches(e -> !DiskErrors.isCauseOf(e));
+    }
+    assertThat(DiskErrors.isAccessible(belowAFile)).isFalse();
+    assertThat(DiskErrors.isAccessible(directory)).isTrue();
+  }
+
+  @Test
+  void ignoresDamagedContents() {
+    assertThat(DiskErrors.isCauseOf(new IOException("its checksum is wrong"))).isFalse();
+  }
+}
