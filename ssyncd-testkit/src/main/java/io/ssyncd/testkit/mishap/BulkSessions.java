@@ -28,21 +28,26 @@ final class BulkSessions {
   private final AtomicLong created = new AtomicLong();
   private final AtomicLong failed = new AtomicLong();
   private final long startNanos = System.nanoTime();
+  private final int count;
   private final int perSecond;
-  private final Duration duration;
+  private final Duration limit;
 
   /** The numbers of requests that were served and that failed. */
   record Result(long created, long failed) {}
 
-  private BulkSessions(int perSecond, Duration duration) {
+  private BulkSessions(int count, int perSecond, Duration limit) {
+    this.count = count;
     this.perSecond = perSecond;
-    this.duration = duration;
+    this.limit = limit;
   }
 
-  /** Sends requests with new cookies, at most at the given rate. Returns after the duration. */
-  static Result create(NetworkNamespace clientHost, int perSecond, Duration duration)
+  /**
+   * Sends requests with new cookies, at most at the given rate. Returns after the count or the time
+   * limit.
+   */
+  static Result create(NetworkNamespace clientHost, int count, int perSecond, Duration limit)
       throws IOException, InterruptedException {
-    BulkSessions load = new BulkSessions(perSecond, duration);
+    BulkSessions load = new BulkSessions(count, perSecond, limit);
     ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
     try {
       return clientHost.call(
@@ -81,6 +86,6 @@ final class BulkSessions {
   }
 
   private boolean running() {
-    return Wait.since(startNanos).compareTo(duration) < 0;
+    return started.get() < count && Wait.since(startNanos).compareTo(limit) < 0;
   }
 }

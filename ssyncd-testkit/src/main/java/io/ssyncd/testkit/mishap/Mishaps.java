@@ -25,7 +25,8 @@ final class Mishaps {
           .toList();
 
   private static final int BURST_PER_SECOND = 5000;
-  private static final Duration BURST = Duration.ofSeconds(3);
+  private static final int BURST_SESSIONS = 15_000;
+  private static final Duration BURST_LIMIT = Duration.ofSeconds(15);
 
   private Mishaps() {}
 
@@ -248,7 +249,8 @@ final class Mishaps {
             "session-burst",
             at -> {
               BulkSessions.Result burst =
-                  BulkSessions.create(at.testbed().clientHost(), BURST_PER_SECOND, BURST);
+                  BulkSessions.create(
+                      at.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
               at.notes().accept("burst of " + burst.created() + " sessions");
             }),
         lasting(

@@ -26,9 +26,11 @@ final class QuietCheck {
 
   static void run(Duration duration, Testbed testbed, Round round)
       throws IOException, InterruptedException {
+    int sessions = Math.toIntExact(SESSIONS_PER_SECOND * duration.toSeconds());
     FutureTask<BulkSessions.Result> load =
         new FutureTask<>(
-            () -> BulkSessions.create(testbed.clientHost(), SESSIONS_PER_SECOND, duration));
+            () ->
+                BulkSessions.create(testbed.clientHost(), sessions, SESSIONS_PER_SECOND, duration));
     new Thread(load, "bulk-sessions").start();
     int polls = 0;
     int alarms = 0;
@@ -43,7 +45,7 @@ final class QuietCheck {
         if (!status.healthy()) {
           alarms++;
           causes.merge(
-              status.error() == null ? status.warningCodes().toString() : "no status",
+              status.error() == null ? status.warnings().keySet().toString() : "no status",
               1,
               Integer::sum);
           System.out.println(
@@ -63,7 +65,7 @@ final class QuietCheck {
     if (alarms > 0) {
       round.fail("%d of %d polls did not exit 0: %s.".formatted(alarms, polls, causes));
     }
-    if (result.created() < MIN_SHARE_OF_LOAD * SESSIONS_PER_SECOND * duration.toSeconds()) {
+    if (result.created() < MIN_SHARE_OF_LOAD * sessions) {
       round.fail(
           "The load reached only "
               + result.created() / duration.toSeconds()

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +24,9 @@ final class Recovery {
 
   /** The time that a warning must last before its advice is followed, or followed again. */
   private static final Duration REACTION = Duration.ofSeconds(3);
+
+  /** A longer recovery is reported with the last warnings in full. */
+  private static final Duration SLOW = Duration.ofSeconds(10);
 
   private interface Remedy {
     void apply(Balancer balancer) throws IOException, InterruptedException;
@@ -42,7 +45,12 @@ final class Recovery {
   private final Testbed testbed;
   private final Map<String, Long> warnedSince = new HashMap<>();
   private final List<String> actions = new ArrayList<>();
-  private final Set<String> lastWarnings = new TreeSet<>();
+
+  /**
+   * The warnings of the last poll in which a member did not exit 0, with one text for each code.
+   */
+  private final Map<String, String> lastWarnings = new TreeMap<>();
+
   private @Nullable Long healthySince;
 
   Recovery(Testbed testbed) {
@@ -69,14 +77,14 @@ final class Recovery {
       round.note(
           "healthy after "
               + Wait.seconds(time.get())
-              + (lastWarnings.isEmpty() ? "" : ", last warnings " + lastWarnings));
+              + (time.get().compareTo(SLOW) > 0 ? ", last warnings " + lastWarnings : ""));
     } else {
       round.keep("at the end", testbed.statuses());
       round.abandon(
           "The cluster did not recover within %s. Warnings: %s. Clients: %s."
               .formatted(
                   Wait.seconds(limit),
-                  lastWarnings,
+                  lastWarnings.keySet(),
                   testbed.traffic().requestAll().orElse("served")));
     }
     return time;
@@ -87,7 +95,7 @@ final class Recovery {
     if (!statuses.stream().allMatch(Status::healthy)) {
       healthySince = null;
       lastWarnings.clear();
-      statuses.forEach(status -> lastWarnings.addAll(status.warningCodes()));
+      statuses.forEach(status -> lastWarnings.putAll(status.warnings()));
       for (Status status : statuses) {
         followAdvice(status);
       }
@@ -113,7 +121,7 @@ final class Recovery {
       actions.add("not running on " + balancer);
       balancer.daemon().start();
     }
-    Set<String> codes = status.warningCodes();
+    Set<String> codes = status.warnings().keySet();
     for (Map.Entry<String, Remedy> advice : ADVICE.entrySet()) {
       String warning = advice.getKey() + " on " + balancer;
       if (!codes.contains(advice.getKey())) {

@@ -5,8 +5,8 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.testkit.ControlCall;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,10 +46,13 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
         && json.path("keepalived").path("vip").asText().equals("here");
   }
 
-  Set<String> warningCodes() {
-    Set<String> codes = new TreeSet<>();
-    json.path("warnings").forEach(warning -> codes.add(warning.path("code").asText()));
-    return codes;
+  /** The text of the first warning of each code. */
+  Map<String, String> warnings() {
+    Map<String, String> texts = new TreeMap<>();
+    for (JsonNode warning : json.path("warnings")) {
+      texts.putIfAbsent(warning.path("code").asText(), warning.path("text").asText());
+    }
+    return texts;
   }
 
   /** The member's state on one line, followed by one line for each warning. */

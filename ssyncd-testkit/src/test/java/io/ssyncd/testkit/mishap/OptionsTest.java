@@ -1,0 +1,51 @@
+package io.ssyncd.testkit.mishap;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class OptionsTest {
+  private static List<Scenario> rounds(int seed) {
+    return Options.parse("--seed", "" + seed, "--rounds", "" + Mishaps.ALL.size()).scenarios();
+  }
+
+  @Test
+  void theSeedDeterminesTheRounds() {
+    assertThat(rounds(7)).isEqualTo(rounds(7)).isNotEqualTo(rounds(8));
+  }
+
+  @Test
+  void appliesEveryMishapBeforeRepeatingOneAndIncludesPairs() {
+    assertThat(Mishaps.ALL).extracting(Mishap::name).hasSizeGreaterThan(25).doesNotHaveDuplicates();
+    assertThat(rounds(7))
+        .extracting(round -> round.steps().get(0).mishap())
+        .containsExactlyInAnyOrderElementsOf(Mishaps.ALL);
+    assertThat(rounds(7)).extracting(round -> round.steps().size()).containsOnly(1, 2);
+  }
+
+  @Test
+  void thePrintedFormOfARoundReplaysIt() {
+    String printed = rounds(7).stream().map(Scenario::toString).collect(Collectors.joining(","));
+
+    assertThat(Options.parse("--only", printed).scenarios()).isEqualTo(rounds(7));
+  }
+
+  @Test
+  void rejectsWrongArgumentsByName() {
+    assertRejected("no-such-mishap", "--only", "no-such-mishap");
+    assertRejected("reboot@nobody", "--only", "reboot@nobody");
+    assertRejected("--rounds", "--rounds", "0");
+    assertRejected("--seed", "--seed");
+    assertRejected("loose", "--gate", "loose");
+    assertRejected("loud", "loud");
+  }
+
+  private static void assertRejected(String named, String... args) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> Options.parse(args).scenarios())
+        .withMessageContaining(named);
+  }
+}
