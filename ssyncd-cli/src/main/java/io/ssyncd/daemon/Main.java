@@ -2,6 +2,7 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.cli.Complaint;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.daemon.check.SetupCheck;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.data.OpenData;
 import io.ssyncd.daemon.pair.Background;
@@ -14,6 +15,7 @@ import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.UnknownHostException;
@@ -68,7 +70,7 @@ public final class Main implements Callable<Integer> {
 
   @Option(
       names = "--check",
-      description = "Say what is wrong with the configuration file, and run nothing.")
+      description = "Check the configuration file against this host, and run nothing.")
   private boolean check;
 
   @Option(
@@ -158,10 +160,7 @@ public final class Main implements Callable<Integer> {
         unfit.forEach(why -> say(file + ": " + why));
         return Exit.CONFIGURATION;
       }
-      List<Warning> warnings = warnings(settings, new TrustedFiles(settings, file, true));
-      warnings.forEach(w -> say("warning: " + w.text()));
-      String found = warnings.isEmpty() ? " is fine" : " can start; mind the warnings";
-      System.out.println(file + ": " + settings.node().name() + found);
+      report(settings, file);
       return Exit.OK;
     }
     return background && !Background.isDaemon()
@@ -169,18 +168,39 @@ public final class Main implements Callable<Integer> {
         : run(settings, file);
   }
 
+  /**
+   * Prints the result of {@code --check} for a valid file. Scripts may match the verdict line, so a
+   * check that could not run does not change it.
+   */
+  private static void report(Settings settings, Path file) {
+    SetupCheck setup = new SetupCheck(settings);
+    boolean fine = true;
+    for (Warning each :
+        warnings(settings, new TrustedFiles(settings, file, true), setup.warnings())) {
+      boolean note = WarningCatalogue.NOT_CHECKED.matches(each);
+      say((note ? "note: " : "warning: ") + each.text());
+      fine &= note;
+    }
+    String verdict = fine ? " is fine" : " can start; mind the warnings";
+    System.out.println(file + ": " + settings.node().name() + verdict);
+    System.out.println(Foreign.shown(setup.summary()));
+  }
+
   private int background(Path socket, boolean master) throws InterruptedException {
     String[] args = spec.commandLine().getParseResult().originalArgs().toArray(String[]::new);
     return new Background(socket, logFile, master, System.err).start(args);
   }
 
-  private static List<Warning> warnings(Settings settings, TrustedFiles files) {
-    return Stream.concat(settings.warnings().stream(), files.warnings().stream()).toList();
+  private static List<Warning> warnings(
+      Settings settings, TrustedFiles files, List<Warning> setup) {
+    return Stream.of(settings.warnings(), files.warnings(), setup).flatMap(List::stream).toList();
   }
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
     TrustedFiles files = new TrustedFiles(settings, file, false);
-    for (Warning warning : warnings(settings, files)) {
+    // A pair without a file derives its addresses from this host's interfaces.
+    List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
+    for (Warning warning : warnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
       if (Background.isDaemon()) {
         say("ssyncd: warning: " + warning.text());

@@ -33,6 +33,15 @@ public interface EndpointFactory {
   }
 
   /**
+   * Returns what this host lacks for the kind to work. {@code ssyncd --check} and the daemon's
+   * start call it once if the kind is enabled, possibly without root. It must change nothing and
+   * return quickly. The warnings are printed or logged, and do not appear in the status.
+   */
+  default List<Warning> checkHost() {
+    return List.of();
+  }
+
+  /**
    * Whether its endpoints take out what operators clear and purge, by {@link Endpoint#clear} and
    * {@link Endpoint#forget}; where they do not, a purge says that the records stay with them.
    */

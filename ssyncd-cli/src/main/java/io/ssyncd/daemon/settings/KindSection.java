@@ -1,6 +1,8 @@
 package io.ssyncd.daemon.settings;
 
 import io.ssyncd.node.NodeConfig.Limits;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -8,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -26,6 +29,17 @@ record KindSection(
 
   static KindSection read(Kind kind, Section section) {
     return kind.isProxy() ? ofProxy(kind, section) : ofTables(kind, section);
+  }
+
+  /** Warns about a section that lacks {@code enabled}. An explicit {@code false} is deliberate. */
+  static Optional<Warning> notEnabled(Kind kind, Section section) {
+    if (kind.isProxy() || !section.present() || section.has("enabled")) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        WarningCatalogue.SECTION_NOT_ENABLED.with(
+            "The section %1$s lacks enabled = true, so this member does not replicate its records by itself. Set %1$s.enabled = true, or false if that is intended."
+                .formatted(kind.word())));
   }
 
   private static KindSection ofProxy(Kind kind, Section section) {

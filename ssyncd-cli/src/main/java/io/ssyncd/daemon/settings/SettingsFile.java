@@ -114,12 +114,14 @@ public final class SettingsFile {
     warnings.addAll(control.warnings());
     SortedMap<Kind, KindSection> kinds = new TreeMap<>();
     List<EndpointFactory> endpoints = new ArrayList<>();
+    List<Warning> notEnabled = new ArrayList<>();
     RecordKinds.all()
         .forEach(
             (kind, reader) -> {
               Section section = ssyncd.section(kind.word());
               KindSection common = KindSection.read(kind, section);
               kinds.put(kind, common);
+              KindSection.notEnabled(kind, section).ifPresent(notEnabled::add);
               endpoints.add(reader.read(section, common.most(), dataDir));
               section.endAll();
             });
@@ -170,6 +172,7 @@ public final class SettingsFile {
           new LogConfig(node, dataDir, "", self, Duration.ZERO, Duration.ZERO, Durability.OS);
     }
     if (!logConfig.self().witness()) {
+      warnings.addAll(notEnabled);
       endpoints.forEach(its -> warnings.addAll(its.objections()));
     }
     NodeConfig nodeConfig =

@@ -11,13 +11,12 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.function.Function;
 
 /**
  * What {@code cluster.tls} and {@code cluster.key-file} have to say. Between hosts plain text has
@@ -115,7 +114,8 @@ final class TransportRules {
 
   private void plainText(
       Section cluster, boolean stated, SortedMap<String, LogConfig.MemberAddress> members) {
-    boolean loopback = members.values().stream().allMatch(member -> isLoopback(member.host()));
+    // Without cluster.tls, the answer decides whether the file is valid, so it must not time out.
+    boolean loopback = allOnLoopback(members, stated ? HostLookup::await : HostLookup::awaitAnswer);
     if (!stated && !loopback) {
       cluster.wrong(
           "tls",
@@ -136,8 +136,7 @@ final class TransportRules {
 
   /** Whether members talk in plain text, and not all of them on this host. */
   static boolean isReadable(LogConfig log) {
-    return log.tls().isEmpty()
-        && !log.members().values().stream().allMatch(member -> isLoopback(member.host()));
+    return log.tls().isEmpty() && !allOnLoopback(log.members(), HostLookup::await);
   }
 
   /** A disk error is no mistake in the configuration, so it is not listed among those. */
@@ -147,12 +146,12 @@ final class TransportRules {
     }
   }
 
-  private static boolean isLoopback(String host) {
-    try {
-      return InetAddress.getByName(host).isLoopbackAddress();
-    } catch (UnknownHostException e) {
-      // A name that nobody knows yet is not known to be on this host.
-      return false;
-    }
+  private static boolean allOnLoopback(
+      SortedMap<String, LogConfig.MemberAddress> members,
+      Function<HostLookup, HostLookup.Result> wait) {
+    // Start all lookups before waiting for any, so that their timeouts overlap.
+    List<HostLookup> lookups =
+        members.values().stream().map(member -> HostLookup.start(member.host())).toList();
+    return lookups.stream().map(wait).allMatch(HostLookup.Result::isLoopback);
   }
 }

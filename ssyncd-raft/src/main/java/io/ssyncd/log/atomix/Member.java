@@ -158,7 +158,7 @@ final class Member {
     if (config.pairing().isPresent()) {
       transport.introduce(new FirstComer(config, membership, put -> change(put, false)));
     }
-    log.info("{} listens on {}", config.member(), config.self().text());
+    log.info("{} listens on {}", config.member(), transport.boundAddress());
   }
 
   /** Changes the members, by the leader. */

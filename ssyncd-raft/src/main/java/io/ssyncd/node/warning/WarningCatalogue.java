@@ -236,10 +236,10 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound does not answer",
-      "If Pound hangs, kill -9 its worker. Its monitor starts a new one.",
+      "If Pound stays hung, restart it.",
       "A Pound accepted a request on its session socket and does not answer.",
-      "Check whether Pound hangs or its host is overloaded. A worker that stays hung needs `kill"
-          + " -9`."),
+      "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. Where"
+          + " Pound has a monitor process, `kill -9` on its worker is enough."),
   POUND_GARBAGE(
       Topic.POUND,
       Severity.DEGRADED,
@@ -279,7 +279,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Pound reports no sessions",
-      "Run kill -9 on the worker named above. Its monitor starts a new one.",
+      "Restart that Pound, or kill -9 its worker if it has a monitor process.",
       "A Pound creates sessions but reports none. This happens after a daemon that was connected to"
           + " it was killed.",
       "Run `kill -9` on the worker whose pid the message names. Its monitor starts a new worker at"
@@ -951,6 +951,72 @@ public enum WarningCatalogue {
       "This member cannot listen on `data.port`, so no member can pull from it. The daemon"
           + " retries.",
       "Stop the process that uses the port, or configure another port and restart."),
+  ADDRESS_LOOPBACK(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "A member has a loopback address",
+      "Use the member's network address, or correct /etc/hosts.",
+      "A member's address resolves to loopback, but the cluster spans several hosts. Debian maps a"
+          + " host's own name to 127.0.1.1 in `/etc/hosts`. Only the log at startup and `ssyncd"
+          + " --check` report this.",
+      "Use the network address in `cluster.members`, or correct `/etc/hosts`."),
+  BOUND_TO_LOOPBACK(
+      Topic.HOST,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "This member listens on a loopback address",
+      "Correct this host's name in /etc/hosts or cluster.members, then restart.",
+      "This member cannot connect to a member on another host, because its own address is a"
+          + " loopback address. The other hosts are not at fault.",
+      "Fix it as for `address-loopback`, then restart this daemon."),
+  ADDRESS_UNRESOLVED(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "A member's host name does not resolve",
+      "Use an IP address, or add the name to /etc/hosts.",
+      "A host name in `cluster.members` does not resolve on this host. Only the log at startup and"
+          + " `ssyncd --check` report this.",
+      "Use an IP address, or add the name to `/etc/hosts`."),
+  ADDRESS_NOT_LOCAL(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "This host lacks its member's address",
+      "Check node and cluster.members, and this host's interfaces.",
+      "No interface has this member's address. The daemon exits with 75, or with `ip_nonlocal_bind`"
+          + " it runs and cannot be reached. Only the log at startup and `ssyncd --check` report"
+          + " this.",
+      "Check that `node` names this host and that its interface is configured."),
+  SECTION_NOT_ENABLED(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "A section lacks enabled = true",
+      "Set enabled = true in that section, or false if that is intended.",
+      "The file has a section such as `nft` or `recent` without `enabled`, which defaults to false."
+          + " Only the log at startup, `reload` and `ssyncd --check` report this.",
+      "Set `enabled = true`. An explicit `enabled = false` silences the warning."),
+  FORWARDING_OFF(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "IP forwarding is off",
+      "Switch on the sysctl that the message names.",
+      "An nftables farm translates destination addresses, but the kernel does not forward that"
+          + " address family. Only the log at startup and `ssyncd --check` report this.",
+      "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning for"
+          + " a family without clients."),
+  NOT_CHECKED(
+      Topic.HOST,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "A part of the setup could not be checked",
+      "Run ssyncd --check as root, and check the resolver.",
+      "A host name did not resolve within 2 s, or nftables could not be read. Only the log at"
+          + " startup and `ssyncd --check` report this.",
+      "Run `ssyncd --check` as root, and check the resolver."),
   DISK_LOW(
       Topic.HOST,
       Severity.DEGRADED,

@@ -72,6 +72,13 @@ public final class WarningGroups {
     if (entry == null) {
       return null;
     }
+    if (entry == WarningCatalogue.MEMBER_UNREACHABLE) {
+      // This cause is about the reporting member, not about the unreachable one.
+      return all.stream()
+          .filter(WarningCatalogue.BOUND_TO_LOOPBACK::matches)
+          .findFirst()
+          .orElse(null);
+    }
     return all.stream()
         .filter(cause -> same(WarningField.MEMBER, cause, effect) && explains(cause, entry, effect))
         .min(Comparator.comparing(cause -> !preventsWrites(cause)))

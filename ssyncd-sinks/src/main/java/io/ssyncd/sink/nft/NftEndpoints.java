@@ -10,9 +10,11 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.FieldTypes;
+import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftSource;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -56,6 +58,11 @@ public final class NftEndpoints implements EndpointFactory {
   @Override
   public List<Warning> objections() {
     return objections;
+  }
+
+  @Override
+  public List<Warning> checkHost() {
+    return new NftHostCheck(config, HostMaps::open, new Forwarding(Path.of("/proc/sys/net"))).run();
   }
 
   @Override

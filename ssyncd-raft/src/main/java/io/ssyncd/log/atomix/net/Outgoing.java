@@ -59,6 +59,8 @@ final class Outgoing {
   private final @Nullable Tls tls;
   private final PendingRequests pending;
 
+  private volatile boolean blockedByLoopback;
+
   private final Object lock = new Object();
   private @Nullable Channel channel;
   private boolean ready;
@@ -158,15 +160,26 @@ final class Outgoing {
     try {
       InetSocketAddress address =
           new InetSocketAddress(InetAddress.getByName(where.host()), where.port());
+      InetSocketAddress from = from();
+      boolean confined =
+          from != null
+              && from.getAddress().isLoopbackAddress()
+              && !address.getAddress().isLoopbackAddress()
+              && !address.getAddress().isAnyLocalAddress();
       var unused =
           bootstrap
-              .connect(address, from())
+              .connect(address, from)
               .addListener(
                   done -> {
+                    blockedByLoopback = confined && !done.isSuccess();
                     if (!done.isSuccess()) {
                       // What it said last may no longer be so.
                       refusals.forget(to);
-                      failed(String.valueOf(done.cause().getMessage()));
+                      failed(
+                          confined
+                              ? "this member uses a loopback address, from which it cannot reach "
+                                  + address.getAddress().getHostAddress()
+                              : String.valueOf(done.cause().getMessage()));
                     }
                   });
     } catch (UnknownHostException e) {
@@ -260,6 +273,11 @@ final class Outgoing {
       return;
     }
     var unused = open.writeAndFlush(one.frame().encode(open.alloc()));
+  }
+
+  /** Returns whether the last attempt failed between a loopback address and a network address. */
+  boolean isBlockedByLoopback() {
+    return blockedByLoopback;
   }
 
   /** Why there is no connection; null while there is one. */

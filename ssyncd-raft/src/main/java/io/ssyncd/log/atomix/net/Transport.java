@@ -11,6 +11,7 @@ import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.nio.NioEventLoopGroup;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.util.NetUtil;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.SharedKey;
@@ -21,6 +22,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -357,7 +359,23 @@ public final class Transport {
 
   /** What an operator should look at. */
   public List<LogWarning> warnings() {
-    return tls == null ? List.of() : tls.warnings();
+    List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
+    if (outgoing.values().stream().anyMatch(Outgoing::isBlockedByLoopback)) {
+      all.add(
+          new LogWarning(
+              "bound-to-loopback",
+              "This member listens on the loopback address %s, so it cannot exchange messages with members on other hosts."
+                  .formatted(boundAddress())));
+    }
+    return all;
+  }
+
+  /** Returns the address and port that were really bound, or null before {@link #start}. */
+  public @Nullable String boundAddress() {
+    Channel listening = server;
+    return listening != null && listening.localAddress() instanceof InetSocketAddress at
+        ? NetUtil.toSocketAddressString(NetUtil.toAddressString(at.getAddress()), at.getPort())
+        : null;
   }
 
   /** Closes every connection and the port; waits for the threads for at most this long. */

@@ -1,0 +1,125 @@
+package io.ssyncd.daemon.check;
+
+import io.ssyncd.daemon.settings.HostLookup;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Checks that the members' addresses resolve on this host and can connect the members. */
+final class AddressCheck {
+  private final LogConfig log;
+  private final Map<String, HostLookup.Result> resolved = new TreeMap<>();
+
+  /** Resolves all members in parallel. Blocks for at most {@link HostLookup#TIMEOUT}. */
+  AddressCheck(LogConfig log) {
+    this.log = log;
+    Map<String, HostLookup> lookups = new TreeMap<>();
+    log.members().forEach((name, at) -> lookups.put(name, HostLookup.start(at.host())));
+    lookups.forEach((name, lookup) -> resolved.put(name, lookup.await()));
+  }
+
+  List<Warning> warnings() {
+    boolean spansHosts = resolved.values().stream().anyMatch(AddressCheck::needsNetwork);
+    List<Warning> all = new ArrayList<>();
+    log.members().forEach((name, at) -> check(name, at, spansHosts).ifPresent(all::add));
+    return all;
+  }
+
+  /** The wildcard address accepts loopback connections, and a timeout proves nothing. */
+  private static boolean needsNetwork(HostLookup.Result result) {
+    return result
+        .address()
+        .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
+        .orElse(!result.timedOut());
+  }
+
+  private Optional<Warning> check(String name, MemberAddress at, boolean spansHosts) {
+    HostLookup.Result result = resultOf(name);
+    boolean self = name.equals(log.member());
+    if (result.timedOut()) {
+      return warning(
+          WarningCatalogue.NOT_CHECKED,
+          name,
+          "The address of %s could not be checked, because resolving %s took more than %d s."
+              .formatted(name, at.host(), HostLookup.TIMEOUT.toSeconds()));
+    }
+    if (result.address().isEmpty()) {
+      return warning(
+          WarningCatalogue.ADDRESS_UNRESOLVED,
+          name,
+          "The host name %s of member %s does not resolve, so %s. Use an IP address in cluster.members, or add the name to /etc/hosts."
+              .formatted(
+                  at.host(),
+                  name,
+                  self ? "the daemon cannot start" : "this member cannot connect to it"));
+    }
+    if (result.isLoopback() && spansHosts) {
+      return warning(
+          WarningCatalogue.ADDRESS_LOOPBACK,
+          name,
+          "Member %s has the loopback address %s, so %s. Use its network address in cluster.members, or correct /etc/hosts."
+              .formatted(
+                  name,
+                  describe(at, result),
+                  self
+                      ? "members on other hosts cannot reach it"
+                      : "this member would look for it on this host"));
+    }
+    return self ? checkLocal(result.address().get()) : Optional.empty();
+  }
+
+  /** Asks the interfaces, because with {@code ip_nonlocal_bind} a trial bind always succeeds. */
+  private Optional<Warning> checkLocal(InetAddress address) {
+    try {
+      if (address.isLoopbackAddress()
+          || address.isAnyLocalAddress()
+          || NetworkInterface.getByInetAddress(address) != null) {
+        return Optional.empty();
+      }
+      return warning(
+          WarningCatalogue.ADDRESS_NOT_LOCAL,
+          log.member(),
+          "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check node and cluster.members."
+              .formatted(ownAddress(), log.member()));
+    } catch (SocketException e) {
+      return warning(
+          WarningCatalogue.NOT_CHECKED,
+          log.member(),
+          "This host's addresses could not be checked: " + e.getMessage());
+    }
+  }
+
+  /** Returns {@code 10.0.0.1:7777}, followed by the configured host name if there is one. */
+  String ownAddress() {
+    return describe(log.self(), resultOf(log.member()));
+  }
+
+  private HostLookup.Result resultOf(String member) {
+    return Objects.requireNonNull(resolved.get(member));
+  }
+
+  private static String describe(MemberAddress at, HostLookup.Result result) {
+    boolean ipv6Literal = at.host().contains(":");
+    return result
+        .address()
+        .map(InetAddress::getHostAddress)
+        .filter(ip -> !ipv6Literal && !ip.equals(at.host()))
+        .map(ip -> new MemberAddress(ip, at.port()).text() + " (" + at.host() + ")")
+        .orElse(at.text());
+  }
+
+  private static Optional<Warning> warning(WarningCatalogue entry, String member, String text) {
+    return Optional.of(entry.with(text, WarningField.MEMBER.is(member)));
+  }
+}

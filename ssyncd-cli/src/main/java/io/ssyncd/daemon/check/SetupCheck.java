@@ -1,0 +1,77 @@
+package io.ssyncd.daemon.check;
+
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Feed;
+import io.ssyncd.sink.nft.NftEndpoints;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Finds setups that the file allows but that cannot work on this host. It changes nothing. */
+public final class SetupCheck {
+  private final Settings settings;
+  private final LogConfig log;
+  private final AddressCheck addresses;
+
+  /** Resolves the members' names, which blocks for up to two seconds. */
+  public SetupCheck(Settings settings) {
+    this.settings = settings;
+    this.log = settings.node().log();
+    this.addresses = new AddressCheck(log);
+  }
+
+  /** Returns the problems, and a {@code not-checked} warning for each check that could not run. */
+  public List<Warning> warnings() {
+    List<Warning> all = new ArrayList<>(addresses.warnings());
+    for (EndpointFactory kind : settings.kinds()) {
+      if (feeds().stream().anyMatch(feed -> feed.kind().equals(kind.kind()))) {
+        all.addAll(kind.checkHost());
+      }
+    }
+    return all;
+  }
+
+  /** Returns one sentence that says what this member will replicate and where it listens. */
+  public String summary() {
+    List<String> subjects = new ArrayList<>();
+    feeds().forEach(feed -> subjects.add(describe(feed)));
+    boolean witness = log.self().witness();
+    for (FileSet set : settings.files().orElse(List.of())) {
+      if (set.isHeldBy(log.member(), witness)) {
+        subjects.add("file set " + set.name());
+      }
+    }
+    boolean datasets = !witness && settings.data().filter(d -> !d.sets().isEmpty()).isPresent();
+    String listens = addresses.ownAddress();
+    if (datasets) {
+      settings.data().orElseThrow().sets().forEach(set -> subjects.add("dataset " + set.name()));
+      listens += ", and on port " + settings.data().orElseThrow().port() + " for datasets";
+    }
+    String role;
+    if (subjects.isEmpty()) {
+      role = witness ? "is a witness and only votes" : "has nothing enabled to replicate";
+    } else {
+      role = (witness ? "is a witness and " : "") + "will replicate " + String.join(", ", subjects);
+    }
+    return "%s %s. It listens on %s.".formatted(log.member(), role, listens);
+  }
+
+  /** A witness opens no feeds, although it usually shares the balancers' file. */
+  private List<Feed> feeds() {
+    return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());
+  }
+
+  private String describe(Feed feed) {
+    if (feed.equals(Feed.RECENT)) {
+      return "xt_recent tables";
+    }
+    NftEndpoints nft = settings.kind(NftEndpoints.class);
+    if (feed.kind().equals(nft.kind())) {
+      return "nftables maps (" + nft.config().maps() + ")";
+    }
+    return feed.kind().word() + (feed.kind().isProxy() ? " farm " + feed.name() : " records");
+  }
+}

@@ -1,0 +1,88 @@
+package io.ssyncd.daemon.settings;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+
+/**
+ * Resolves a member's host name on its own thread, so that a slow resolver delays a check by {@link
+ * #TIMEOUT} only. Thread-safe.
+ */
+public final class HostLookup {
+  /** Counts from the start of the lookup, however many callers wait for it. */
+  public static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+  /** IPv4 and IPv6 addresses, which the JVM parses without the resolver. */
+  private static final Pattern LITERAL =
+      Pattern.compile("((25[0-5]|2[0-4]\\d|1?\\d?\\d)(\\.|$)){4}(?<!\\.)|.*:.*");
+
+  /** Unfinished lookups, at most one for each configured member. The JVM caches finished ones. */
+  private static final Map<String, HostLookup> RUNNING = new ConcurrentHashMap<>();
+
+  private final CompletableFuture<Optional<InetAddress>> answer = new CompletableFuture<>();
+  private final CompletableFuture<Result> result =
+      answer
+          .thenApply(address -> new Result(address, false))
+          .completeOnTimeout(
+              new Result(Optional.empty(), true), TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+
+  /**
+   * The outcome of a lookup.
+   *
+   * @param address the address that the member would use; empty if the name is unknown or the
+   *     lookup timed out
+   */
+  public record Result(Optional<InetAddress> address, boolean timedOut) {
+    /** Returns whether the name is known to resolve to a loopback address. */
+    public boolean isLoopback() {
+      return address.filter(InetAddress::isLoopbackAddress).isPresent();
+    }
+  }
+
+  private HostLookup() {}
+
+  /** Starts to resolve a name or a literal address, or joins the lookup that is in progress. */
+  public static HostLookup start(String host) {
+    HostLookup fresh = new HostLookup();
+    if (LITERAL.matcher(host).matches()) {
+      fresh.resolve(host);
+      return fresh;
+    }
+    HostLookup running = RUNNING.putIfAbsent(host, fresh);
+    if (running != null) {
+      return running;
+    }
+    Thread thread = new Thread(() -> fresh.resolve(host), "ssyncd-lookup");
+    thread.setDaemon(true);
+    thread.start();
+    return fresh;
+  }
+
+  private void resolve(String host) {
+    try {
+      answer.complete(Optional.of(InetAddress.getByName(host)));
+    } catch (UnknownHostException e) {
+      answer.complete(Optional.empty());
+    } catch (RuntimeException e) {
+      answer.completeExceptionally(e);
+    } finally {
+      RUNNING.remove(host);
+    }
+  }
+
+  /** Waits for the answer or the timeout. */
+  public Result await() {
+    return result.join();
+  }
+
+  /** Waits for the answer, however long the resolver takes. */
+  Result awaitAnswer() {
+    return new Result(answer.join(), false);
+  }
+}

@@ -1,0 +1,72 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.MapsOpener;
+import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.TableRules;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/**
+ * Compares the {@code nft} section with this host before the daemon starts. Unlike {@link
+ * NftReadiness}, it does not know the cluster's records, and it lists every problem.
+ */
+record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) {
+
+  List<Warning> run() {
+    List<Warning> all = new ArrayList<>();
+    try (NftMaps kernel = opener.open()) {
+      Set<String> names = kernel.all().stream().map(MapShape::name).collect(Collectors.toSet());
+      for (String glob : config.maps().unfit(names)) {
+        all.add(missing("nft.maps", glob, "its clients are neither replicated nor restored here"));
+      }
+      for (String set : new TreeSet<>(config.backends().values())) {
+        if (!names.contains(set)) {
+          all.add(missing("nft.backends", set, "the farm's backends are unknown here"));
+        }
+      }
+      for (String table : farmTables(names)) {
+        TableRules rules = kernel.rules(table).orElse(null);
+        if (rules != null && rules.dnat4() && !forwarding.isOn(false)) {
+          all.add(notForwarded(table, "IPv4", "net.ipv4.ip_forward"));
+        }
+        if (rules != null && rules.dnat6() && !forwarding.isOn(true)) {
+          all.add(notForwarded(table, "IPv6", "net.ipv6.conf.all.forwarding"));
+        }
+      }
+    } catch (IOException e) {
+      all.add(
+          WarningCatalogue.NOT_CHECKED.with(
+              "The nftables maps and forwarding could not be checked (%s). Run the check as root."
+                  .formatted(e.getMessage())));
+    }
+    return all;
+  }
+
+  /** Returns {@code FAMILY TABLE} of each selected map. */
+  private Set<String> farmTables(Set<String> names) {
+    return names.stream()
+        .filter(config.maps()::match)
+        .map(name -> name.substring(0, name.indexOf(' ', name.indexOf(' ') + 1)))
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  private static Warning missing(String key, String name, String effect) {
+    return WarningCatalogue.NFT_MAP_MISSING.with(
+        "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
+            .formatted(key, name, effect));
+  }
+
+  private static Warning notForwarded(String table, String family, String setting) {
+    return WarningCatalogue.FORWARDING_OFF.with(
+        "%1$s forwarding is off, so the farm in table %2$s cannot send %1$s clients to backends on other hosts. Set %3$s = 1."
+            .formatted(family, table, setting));
+  }
+}
