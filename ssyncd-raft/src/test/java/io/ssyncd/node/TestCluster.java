@@ -41,11 +41,15 @@ public final class TestCluster implements AutoCloseable {
   public final Map<String, Set<InetAddress>> addresses = new HashMap<>();
 
   private final Path directory;
-  List<Feed> feeds = List.of(F1);
-  List<Kind> order = List.of(Kind.HTTP, Kind.RECENT);
+  public List<Feed> feeds = List.of(F1);
+  public List<Kind> order = List.of(Kind.HTTP, Kind.RECENT);
 
   /** What each node has beside its table. */
   public Function<String, List<ClusterService>> services = name -> List.of();
+
+  /** The endpoints of each node; scripted ones unless a test supplies real ones. */
+  public Function<String, List<EndpointFactory>> endpoints =
+      name -> Arrays.stream(Kind.values()).map(hosts.get(name)::factory).toList();
 
   public List<InetAddress> vip = List.of();
   boolean tracks = true;
@@ -56,7 +60,7 @@ public final class TestCluster implements AutoCloseable {
   Duration deadline = Duration.ofSeconds(10);
   public NodeConfig.Gate gate = NodeConfig.Gate.PRIORITY;
   Duration digestEvery = Duration.ofDays(1);
-  NodeConfig.Materialise materialise = NodeConfig.Materialise.ON_PROMOTION;
+  public NodeConfig.Materialise materialise = NodeConfig.Materialise.ON_PROMOTION;
   public NodeConfig.Limits limits = new NodeConfig.Limits(1_000_000, 1_000_000);
 
   public TestCluster(Path directory, String... names) {
@@ -159,15 +163,12 @@ public final class TestCluster implements AutoCloseable {
 
   public SyncNode start(String name) throws LogRefusedException {
     LoopbackLog own = log.log(name);
-    ScriptedEndpoint.Host host = hosts.get(name);
     Set<InetAddress> here = addresses.get(name);
     SyncNode node =
         new SyncNode(
             config(name),
             own,
-            name.startsWith("w")
-                ? List.of()
-                : Arrays.stream(Kind.values()).map(host::factory).toList(),
+            name.startsWith("w") ? List.of() : endpoints.apply(name),
             services.apply(name),
             tuning,
             here::contains);

@@ -1,6 +1,7 @@
 package io.ssyncd.node.merge;
 
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.Standby;
@@ -22,6 +23,9 @@ import org.slf4j.LoggerFactory;
 final class FeedQueue implements Standby.Queue {
   /** How long a collected record waits for the node to notice that the VIP has arrived. */
   private static final Duration VIP_NOTICE = Duration.ofSeconds(3);
+
+  /** Packets that were queued when the VIP left are still served. */
+  private static final Duration VIP_SLACK = Duration.ofMillis(250);
 
   private static final Logger log = LoggerFactory.getLogger(FeedQueue.class);
 
@@ -71,10 +75,13 @@ final class FeedQueue implements Standby.Queue {
   /**
    * Moves collected records on, or discards them.
    *
-   * @param vipUntilMs records that were used until then were used while the VIP was here
+   * @param vipGone the time since this host last held the VIP; zero while it does, or may
    * @return whether records are left that wait for the VIP
    */
-  boolean screen(long vipUntilMs, long nowMs) {
+  boolean screen(Duration vipGone) {
+    long nowMs = nowMs();
+    long vipUntilMs =
+        vipGone.isZero() ? Long.MAX_VALUE : nowMs - vipGone.minus(VIP_SLACK).toMillis();
     for (SessionRecord record : collected.take(each -> each.usedMs() <= vipUntilMs)) {
       SessionRecord held = table.get(record.key());
       if (held == null) {
@@ -90,6 +97,12 @@ final class FeedQueue implements Standby.Queue {
       forwarding = false;
     }
     return collected.size() > 0;
+  }
+
+  /** The present by the clock that stamps this feed's records. */
+  private long nowMs() {
+    HostClock clock = HostClock.system();
+    return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
   }
 
   private SessionRecord reconcile(SessionRecord record, SessionRecord held) {

@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * and as the leader it serves the requests of all members, including itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
-  /** Packets that were queued when the VIP left are still served. */
-  private static final Duration VIP_SLACK = Duration.ofMillis(250);
+  /** Stands for the time since the VIP left a host that never held it. */
+  private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   private static final Duration VIP_LOOK_PAUSE = Duration.ofMillis(100);
 
@@ -62,7 +62,7 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   private final SortedMap<Feed, Forwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean woken = new AtomicBoolean();
-  private volatile long vipSeenMs = Long.MIN_VALUE;
+  private volatile @Nullable Long vipSeenNanos;
 
   /** Belongs to the sender thread. */
   private boolean recheckScheduled;
@@ -114,7 +114,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   /** To be called several times a second, and when the VIP or the node's role has changed. */
   public void tick(List<LocalFeed> feeds) {
     if (traffic.vip().here()) {
-      vipSeenMs = System.currentTimeMillis();
+      vipSeenNanos = System.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
@@ -133,12 +133,11 @@ public final class SessionMerge implements StatusPart, TableListener {
 
   private void pump() {
     woken.set(false);
-    long nowMs = System.currentTimeMillis();
-    long vipUntilMs = traffic.vip().here() ? Long.MAX_VALUE : vipSeenMs + VIP_SLACK.toMillis();
+    Duration vipGone = vipGone();
     String leader = raft.status().leader();
     boolean waiting = false;
     for (Forwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().screen(vipUntilMs, nowMs);
+      waiting |= forwarder.queue().screen(vipGone);
       if (leader != null) {
         forwarder.send(leader);
       }
@@ -147,6 +146,14 @@ public final class SessionMerge implements StatusPart, TableListener {
       recheckScheduled = true;
       NodeLoop.Timer unused = threads.sender().schedule(RECHECK, this::recheck);
     }
+  }
+
+  private Duration vipGone() {
+    if (traffic.vip().here()) {
+      return Duration.ZERO;
+    }
+    Long seen = vipSeenNanos;
+    return seen == null ? NEVER : Duration.ofNanos(System.nanoTime() - seen);
   }
 
   private void recheck() {

@@ -22,7 +22,8 @@ final class StandbyReports {
       PoundLink link, StandbyIntake intake, long sinceMs, Naming naming, RecentlyCreated created) {
     this.link = link;
     this.intake = intake;
-    this.sinceMs = sinceMs / 1000 * 1000; // Pound keeps whole seconds.
+    // Sessions carry cluster time, in whole seconds.
+    this.sinceMs = (sinceMs - link.time().errorMs()) / 1000 * 1000;
     this.naming = naming;
     this.created = created;
   }
@@ -37,7 +38,7 @@ final class StandbyReports {
 
   void told(Mirrored mirrored, boolean dumping) {
     HttpSession session = mirrored.session();
-    if (dumping && (session.lastAccessMs() < sinceMs || isSame(session, mirrored.previous()))) {
+    if (dumping && (isSame(session, mirrored.previous()) || !isOfThisRun(session))) {
       return;
     }
     HttpSession sent = link.sent(session.key());
@@ -60,6 +61,11 @@ final class StandbyReports {
     if (!link.farm().expired(last, link.config().clock())) {
       naming.key(last.key()).ifPresent(created::dropped);
     }
+  }
+
+  /** A timestamp in the future was taken before the clock stepped back. */
+  private boolean isOfThisRun(HttpSession session) {
+    return session.lastAccessMs() >= sinceMs && link.time().notInFuture(session).equals(session);
   }
 
   private boolean isDue(Mirrored mirrored) {

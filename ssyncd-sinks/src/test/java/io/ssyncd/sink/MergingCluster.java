@@ -1,0 +1,123 @@
+package io.ssyncd.sink;
+
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+
+/**
+ * Three nodes in this process, with real endpoints of one feed. Only the test moves leadership and
+ * the VIP. Member a starts with both.
+ */
+public final class MergingCluster implements AutoCloseable {
+  public static final List<String> MEMBERS = List.of("a", "b", "c");
+  private static final InetAddress VIP = InetAddress.getLoopbackAddress();
+
+  public final TestCluster nodes;
+  private final Feed feed;
+
+  /**
+   * @param keptCurrent whether followers write their sinks
+   * @param open makes the endpoint of a member
+   */
+  public MergingCluster(
+      Path directory, Feed feed, boolean keptCurrent, Function<String, Endpoint> open)
+      throws LogRefusedException {
+    this.feed = feed;
+    Kind kind = feed.kind();
+    nodes = new TestCluster(directory, MEMBERS.toArray(String[]::new));
+    nodes.feeds = List.of(feed);
+    nodes.order = List.of(kind);
+    nodes.vip = List.of(VIP);
+    nodes.endpoints = name -> List.of(factory(kind, name, open));
+    if (keptCurrent) {
+      nodes.materialise =
+          new NodeConfig.Materialise(
+              Set.of(kind), Map.of(), Map.of(kind, Duration.ofMillis(50)), 100);
+    }
+    nodes.log.refuseTransfers(true);
+    nodes.addresses.get("a").add(VIP);
+    for (String name : MEMBERS) {
+      nodes.start(name);
+    }
+    nodes.lead("a");
+  }
+
+  private static EndpointFactory factory(Kind kind, String name, Function<String, Endpoint> open) {
+    return new EndpointFactory() {
+      @Override
+      public Kind kind() {
+        return kind;
+      }
+
+      @Override
+      public Endpoint open(Feed feed) {
+        return open.apply(name);
+      }
+    };
+  }
+
+  public static void until(String what, Callable<Boolean> condition) {
+    await(what).atMost(TestCluster.PATIENCE).pollInterval(Duration.ofMillis(5)).until(condition);
+  }
+
+  /** Puts the VIP on these members and takes it from the others. */
+  public void vipOn(String... holders) {
+    for (String name : MEMBERS) {
+      boolean holds = List.of(holders).contains(name);
+      nodes.addresses.get(name).retainAll(holds ? Set.of(VIP) : Set.of());
+      if (holds) {
+        nodes.addresses.get(name).add(VIP);
+      }
+      String expected = holds ? "here" : "elsewhere";
+      until(expected, () -> nodes.node(name).status().address().vip().equals(expected));
+    }
+  }
+
+  /** Elects a member that lacks the VIP, and waits until it has written its sink. */
+  public void electWithoutVip(String name) {
+    nodes.log.elect(name);
+    nodes.awaitState(name, NodeState.VERIFIED);
+  }
+
+  /** The records in a member's replica. */
+  public List<SessionRecord> records(String member) {
+    TableView table = nodes.node(member).table();
+    return table.counts().keySet().stream()
+        .filter(feed::covers)
+        .flatMap(scope -> table.records(scope).stream())
+        .toList();
+  }
+
+  /** How many records leaders have acknowledged to a member. */
+  public long forwarded(String member) {
+    return (long)
+        nodes.node(member).status().feeds().stream()
+            .flatMap(status -> status.figures().stream())
+            .filter(figure -> figure.name().equals("sessions_forwarded"))
+            .mapToDouble(Figure::value)
+            .sum();
+  }
+
+  @Override
+  public void close() {
+    nodes.close();
+  }
+}

@@ -1,0 +1,130 @@
+package io.ssyncd.sink.nft;
+
+import static io.ssyncd.sink.MergingCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.sink.MergingCluster;
+import io.ssyncd.source.nft.HostMaps;
+import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.NftSource;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Merging between the nftables maps of three network namespaces, with real packets. Each host gives
+ * its new clients its own mark: a, b or c.
+ */
+@Tag("long")
+class NftMergeTest {
+  private static final String FIRST = "10.9.0.1";
+  private static final String SECOND = "10.9.0.2";
+  private static final String THIRD = "10.9.0.3";
+  private static final String RULES =
+      """
+      table inet shop {
+        map clients { type ipv4_addr : mark; flags dynamic,timeout; timeout 10m; }
+        chain input {
+          type filter hook input priority 0;
+          udp dport 9 update @clients { ip saddr : 0x%s }
+        }
+      }
+      """;
+
+  @TempDir Path directory;
+  private final Map<String, NetworkNamespace> hosts = new HashMap<>();
+  private MergingCluster cluster;
+
+  private void start(boolean keptCurrent) throws Exception {
+    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    for (String name : MergingCluster.MEMBERS) {
+      NetworkNamespace host = NetworkNamespace.create();
+      hosts.put(name, host);
+      for (String client : List.of(FIRST, SECOND, THIRD)) {
+        host.address(client);
+      }
+      Path rules = Files.writeString(directory.resolve(name + ".nft"), RULES.formatted(name));
+      host.run("nft", "-f", rules.toString());
+    }
+    MapGlobs maps = new MapGlobs(List.of("inet shop *"));
+    NftConfig config = new NftConfig(maps, Duration.ofMillis(50), 10, false, Map.of(), Map.of());
+    cluster =
+        new MergingCluster(
+            directory,
+            NftSource.FEED,
+            keptCurrent,
+            name -> new NftEndpoint(config, () -> open(name)));
+  }
+
+  private NftMaps open(String member) throws IOException {
+    try {
+      return hosts.get(member).call(HostMaps::open);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException(e);
+    }
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    for (NetworkNamespace host : hosts.values()) {
+      host.close();
+    }
+  }
+
+  /** The mark of a client in a member's kernel; empty if it has no element there. */
+  private String mark(String member, String client) throws Exception {
+    String listing = hosts.get(member).run("nft", "list map inet shop clients");
+    Matcher element = Pattern.compile(Pattern.quote(client) + " [^:]*: 0x0*(\\w)").matcher(listing);
+    return element.find() ? element.group(1) : "";
+  }
+
+  @Test
+  void packetsOnTheOldLeaderReachTheNewOneButDeletionsDoNot() throws Exception {
+    start(true);
+    hosts.get("a").packets(FIRST, 1);
+    until("c has the first client", () -> mark("c", FIRST).equals("a"));
+    cluster.electWithoutVip("b");
+    hosts.get("a").packets(SECOND, 1);
+    until("the leader without the VIP has it", () -> mark("b", SECOND).equals("a"));
+
+    cluster.vipOn("b", "c");
+    hosts.get("c").run("nft", "delete element inet shop clients { " + FIRST + " }");
+    hosts.get("c").packets(THIRD, 1);
+    until("the ingesting leader has it", () -> mark("b", THIRD).equals("c"));
+    assertThat(cluster.records("b")).hasSize(3);
+    assertThat(mark("b", FIRST)).isEqualTo("a");
+  }
+
+  @Test
+  void aClientThatWasRebalancedForLackOfItsElementKeepsItsBackend() throws Exception {
+    start(false);
+    hosts.get("a").packets(FIRST, 1);
+    until("it is replicated", () -> cluster.records("c").size() == 1);
+    cluster.vipOn("c");
+    hosts.get("c").packets(FIRST, 1);
+    until("c has forwarded it", () -> cluster.forwarded("c") > 0);
+    hosts.get("c").packets(SECOND, 1);
+
+    until("the leader has the new client", () -> mark("a", SECOND).equals("c"));
+    assertThat(mark("c", FIRST)).isEqualTo("c");
+    assertThat(mark("a", FIRST)).isEqualTo("a");
+  }
+}

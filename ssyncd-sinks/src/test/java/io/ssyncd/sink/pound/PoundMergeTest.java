@@ -1,0 +1,222 @@
+package io.ssyncd.sink.pound;
+
+import static io.ssyncd.sink.MergingCluster.until;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.pound.standin.Farm;
+import io.ssyncd.pound.standin.Farm.Backend;
+import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.SessionType;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.sink.MergingCluster;
+import io.ssyncd.source.pound.Adopt;
+import io.ssyncd.source.pound.PoundLinkConfig;
+import io.ssyncd.testkit.PoundProcess;
+import io.ssyncd.testkit.RealPound;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Merging between three Pounds: real ones if {@code SSYNCD_POUND} is set, otherwise simulated. */
+@Tag("long")
+class PoundMergeTest {
+  @TempDir Path directory;
+  private final Map<String, PoundProcess> pounds = new HashMap<>();
+  private final Map<String, PoundEndpoint> endpoints = new ConcurrentHashMap<>();
+  private MergingCluster cluster;
+
+  private void start(boolean keptCurrent, Adopt adopt) throws Exception {
+    List<Backend> backends = List.of(Backend.of("127.0.0.1", 0), Backend.of("127.0.0.2", 0));
+    Service service = new Service("s", SessionType.HEADER, "X-User", 300, backends);
+    Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
+    for (String name : MergingCluster.MEMBERS) {
+      Path where = directory.resolve("p" + name);
+      boolean real = RealPound.unavailable().isEmpty();
+      pounds.put(name, real ? PoundProcess.real(where, farm) : PoundProcess.standIn(where, farm));
+      // Sessions are labelled with their ports, so the next Pound differs only in its address.
+      Farm.Listener listener = pounds.get(name).farm().listeners().get(0);
+      String address = "127.0.0." + (pounds.size() + 1);
+      farm =
+          new Farm("f1", List.of(new Farm.Listener(address, listener.port(), listener.services())));
+    }
+    cluster =
+        new MergingCluster(directory, Feed.farm("f1"), keptCurrent, name -> open(name, adopt));
+    for (String name : MergingCluster.MEMBERS) {
+      until(
+          "a link",
+          () -> endpoints.containsKey(name) && endpoints.get(name).link().status().live());
+    }
+  }
+
+  private PoundEndpoint open(String name, Adopt adopt) {
+    PoundProcess pound = pounds.get(name);
+    PoundLinkConfig config =
+        PoundLinkConfig.of("f1")
+            .withSocketDirectory(pound.socket().getParent())
+            .withDeleteHold(Duration.ofMillis(100))
+            .withAdopt(adopt);
+    PoundEndpoint endpoint = new PoundEndpoint(config, Optional.of(pound.config()));
+    endpoints.put(name, endpoint);
+    return endpoint;
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    for (PoundProcess pound : pounds.values()) {
+      pound.close();
+    }
+  }
+
+  private void add(String member, String key, int backend) throws IOException {
+    pounds.get(member).add(0, 0, key.getBytes(ISO_8859_1), backend);
+  }
+
+  private void clients(String member, String prefix, int count) throws IOException {
+    for (int i = 0; i < count; i++) {
+      pounds.get(member).request(0, 0, (prefix + i).getBytes(ISO_8859_1));
+    }
+  }
+
+  /** The backend of each session in a member's Pound. */
+  private Map<String, Integer> inPound(String member) throws IOException {
+    return pounds.get(member).sessions().stream()
+        .filter(session -> session.lastAccess() != 1)
+        .collect(
+            Collectors.toMap(each -> new String(each.key(), ISO_8859_1), each -> each.backend()));
+  }
+
+  /** The backend address of each session in a member's replica. */
+  private Map<String, String> inTable(String member) {
+    return cluster.records(member).stream()
+        .map(HttpSession.class::cast)
+        .collect(
+            Collectors.toMap(
+                each -> each.key().key().latin1(), each -> each.address().latin1(), (a, b) -> a));
+  }
+
+  /** Pound keeps whole seconds, so only a later second makes a session newer. */
+  private static void awaitNextSecond() {
+    long second = System.currentTimeMillis() / 1000;
+    until("the next second", () -> System.currentTimeMillis() / 1000 > second);
+  }
+
+  @Test
+  void theNextLeadersPoundGetsTheOldLeadersClientsBeforeTheVipMoves() throws Exception {
+    start(true, Adopt.NEWER);
+    clients("a", "before-", 50);
+    FutureTask<Void> traffic =
+        new FutureTask<>(
+            () -> {
+              clients("a", "during-", 300);
+              return null;
+            });
+    new Thread(traffic).start();
+    cluster.electWithoutVip("b");
+    traffic.get(1, TimeUnit.MINUTES);
+    clients("a", "after-", 50);
+
+    Map<String, Integer> served = inPound("a");
+    served.keySet().removeIf(key -> !key.matches("(before|during|after)-.*"));
+    assertThat(served).hasSize(400);
+    until("b's Pound has all", () -> inPound("b").entrySet().containsAll(served.entrySet()));
+    assertThat(cluster.forwarded("a")).isPositive();
+  }
+
+  @Test
+  void aServingLeaderLosesNoneOfItsOwnSessionsToTheMerge() throws Exception {
+    start(true, Adopt.NEWER);
+    cluster.vipOn("a", "b");
+    FutureTask<Void> traffic =
+        new FutureTask<>(
+            () -> {
+              clients("a", "leader-", 1_000);
+              return null;
+            });
+    new Thread(traffic).start();
+    clients("b", "follower-", 1_000);
+    traffic.get(1, TimeUnit.MINUTES);
+
+    until("all are replicated", () -> inTable("c").size() == 2_000);
+    for (String name : MergingCluster.MEMBERS) {
+      until(name + " has all", () -> inPound(name).keySet().containsAll(inTable("c").keySet()));
+    }
+  }
+
+  @Test
+  void aClientThatWasRebalancedForLackOfItsSessionKeepsItsBackend() throws Exception {
+    start(false, Adopt.NEWER);
+    add("a", "established", 0);
+    until("it is replicated", () -> inTable("c").containsKey("established"));
+    awaitNextSecond();
+    cluster.vipOn("c");
+    add("c", "established", 1);
+    add("c", "new", 1);
+
+    until("the leader's Pound has the new client", () -> inPound("a").containsKey("new"));
+    assertThat(inPound("a")).containsEntry("established", 0).containsEntry("new", 1);
+    assertThat(inTable("a")).containsEntry("established", "127.0.0.1");
+  }
+
+  @Test
+  void aNewerBackendWinsWhereTheFollowerHadTheSession() throws Exception {
+    start(true, Adopt.NEWER);
+    add("a", "moved", 0);
+    until("c has it", () -> inPound("c").containsKey("moved"));
+    awaitNextSecond();
+    cluster.vipOn("c");
+    add("c", "moved", 1);
+
+    until("the leader's Pound has the new backend", () -> inPound("a").get("moved") == 1);
+    assertThat(inTable("a")).containsEntry("moved", "127.0.0.2");
+  }
+
+  @Test
+  void aFollowerNeitherDeletesNorResurrects() throws Exception {
+    start(true, Adopt.NEWER);
+    cluster.vipOn("a", "b");
+    add("a", "deleted-on-leader", 0);
+    add("a", "deleted-on-follower", 0);
+    add("a", "stays", 0);
+    until(
+        "b has them",
+        () -> inPound("b").keySet().containsAll(inTable("b").keySet()) && inTable("b").size() == 3);
+    pounds.get("b").delete(0, 0, "deleted-on-follower".getBytes(ISO_8859_1));
+    pounds.get("a").delete(0, 0, "deleted-on-leader".getBytes(ISO_8859_1));
+    until("the deletion is replicated", () -> !inTable("b").containsKey("deleted-on-leader"));
+
+    assertThat(endpoints.get("b").link().connection().dump(true).proves()).isTrue();
+    add("b", "last", 0);
+    until("later sessions have arrived", () -> inTable("a").containsKey("last"));
+    assertThat(inTable("a")).containsOnlyKeys("deleted-on-follower", "stays", "last");
+  }
+
+  @Test
+  void withAdoptNeverAFollowersSessionsStayOut() throws Exception {
+    start(true, Adopt.NEVER);
+    cluster.vipOn("a", "b");
+    add("b", "follower", 0);
+    until("b has seen it", () -> endpoints.get("b").source().traffic() > 0);
+    add("a", "leader", 0);
+
+    until("later sessions have arrived", () -> inTable("b").containsKey("leader"));
+    assertThat(inTable("a")).containsOnlyKeys("leader");
+    assertThat(endpoints.get("b").source().supportsStandby()).isFalse();
+  }
+}

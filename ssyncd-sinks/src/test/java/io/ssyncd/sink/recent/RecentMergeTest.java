@@ -1,0 +1,85 @@
+package io.ssyncd.sink.recent;
+
+import static io.ssyncd.sink.MergingCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.sink.MergingCluster;
+import io.ssyncd.testkit.NetworkNamespace;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Merging between the xt_recent tables of three network namespaces, with real packets. */
+@Tag("long")
+class RecentMergeTest {
+  private static final List<String> CLIENTS = List.of("10.9.0.1", "10.9.0.2", "10.9.0.3");
+
+  @TempDir Path directory;
+  private final Map<String, NetworkNamespace> hosts = new HashMap<>();
+  private MergingCluster cluster;
+
+  @BeforeEach
+  void start() throws Exception {
+    assumeTrue(NetworkNamespace.allowed(), "needs root for network namespaces");
+    for (String name : MergingCluster.MEMBERS) {
+      NetworkNamespace host = NetworkNamespace.create();
+      hosts.put(name, host);
+      for (String client : CLIENTS) {
+        host.address(client);
+      }
+      host.recentTable("T", false);
+    }
+    cluster =
+        new MergingCluster(
+            directory,
+            Feed.RECENT,
+            true,
+            name -> new RecentEndpoint(RealTablesFixture.config(hosts.get(name))));
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    if (cluster != null) {
+      cluster.close();
+    }
+    for (NetworkNamespace host : hosts.values()) {
+      host.close();
+    }
+  }
+
+  private boolean has(String member, String client) throws Exception {
+    return RealTablesFixture.rows(hosts.get(member), "T").stream()
+        .anyMatch(row -> row.startsWith("src=" + client + " "));
+  }
+
+  @Test
+  void packetsOnTheOldLeaderReachTheNewOneButWritesAndDeletionsDoNot() throws Exception {
+    hosts.get("a").packets(CLIENTS.get(0), 1);
+    until("c has the first client", () -> has("c", CLIENTS.get(0)));
+    cluster.electWithoutVip("b");
+    hosts.get("a").packets(CLIENTS.get(1), 1);
+    until("the leader without the VIP has it", () -> has("b", CLIENTS.get(1)));
+    until("c has it", () -> has("c", CLIENTS.get(1)));
+
+    cluster.vipOn("b", "c");
+    Files.writeString(RealTablesFixture.table(hosts.get("c"), "T"), "-" + CLIENTS.get(0) + "\n");
+    hosts.get("c").packets(CLIENTS.get(2), 1);
+    until("the ingesting leader has it", () -> has("b", CLIENTS.get(2)));
+    until("c has counted it", () -> cluster.forwarded("c") > 0);
+
+    assertThat(cluster.records("b"))
+        .extracting(record -> ((RecentEntry) record).key().addressText())
+        .containsExactlyInAnyOrderElementsOf(CLIENTS);
+    assertThat(cluster.forwarded("c")).as("rows that c's sink wrote are not forwarded").isOne();
+  }
+}
