@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A member of a {@link LoopbackCluster}; applies and announces on threads of its own. */
 public final class LoopbackLog implements ReplicatedLog {
+  private volatile boolean electedAfterTimeout;
   private final LoopbackCluster cluster;
   private final String name;
   private final ExecutorService applier;
@@ -159,6 +160,16 @@ public final class LoopbackLog implements ReplicatedLog {
   @Override
   public CompletableFuture<Void> snapshot() {
     return CompletableFuture.completedFuture(null);
+  }
+
+  /** Makes this member's later elections look like the result of a failure. */
+  public void electAfterTimeouts() {
+    electedAfterTimeout = true;
+  }
+
+  @Override
+  public boolean wasElectedAfterTimeout() {
+    return electedAfterTimeout;
   }
 
   @Override

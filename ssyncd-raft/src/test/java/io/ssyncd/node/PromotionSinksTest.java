@@ -184,9 +184,10 @@ class PromotionSinksTest extends PromotionFixture {
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
     cluster.f1("c").refusals = 2;
     cluster.f1("c").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
-    leaveOnlyCInService();
+    cluster.lead("c");
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
-    assertThat(cluster.node("c").status().address().trackWhy()).startsWith("not ready; http f1: ");
+    assertThat(cluster.node("c").status().address().trackWhy())
+        .isEqualTo("http f1 lacks 2 records that belong there: configuration-newer-than-process");
 
     cluster.f1("c").refusals = 0;
     cluster.f1("c").restart();
@@ -201,18 +202,10 @@ class PromotionSinksTest extends PromotionFixture {
     assertThat(cluster.f1("b").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
     cluster.f1("c").mismatches.set(100);
-    leaveOnlyCInService();
+    cluster.lead("c");
     assertThat(cluster.f1("c").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("c").status().feeds().get(0).sink().state()).isEqualTo("PARTIAL");
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
-  }
-
-  /** Makes c the leader. It would hand leadership to any member that is ready. */
-  private void leaveOnlyCInService() throws Exception {
-    for (String other : List.of("a", "b")) {
-      cluster.node(other).takeOutOfService(true);
-    }
-    cluster.awaitState("c", NodeState.INGESTING);
   }
 
   /** On all hosts: leadership would go to one that has that Pound. */

@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -67,6 +68,9 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   /** Its own verdict; null for an endpoint that predates the readiness model. */
   volatile @Nullable Readiness readiness;
+
+  /** Blocks the node's thread until it completes. */
+  volatile @Nullable CompletableFuture<Void> nodeThreadGate;
 
   /** What of another kind its sink writes, too. */
   volatile Set<Scope> takesIn = Set.of();
@@ -158,6 +162,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
+    CompletableFuture<Void> stall = nodeThreadGate;
+    if (stall != null) {
+      stall.join();
+    }
     return Optional.ofNullable(readiness);
   }
 

@@ -32,7 +32,7 @@ class ExamplesTest {
 
   @BeforeAll
   static void makeCertificates() throws IOException {
-    Authority.create(etc, "prod").issue("lb1", 825, etc);
+    Authority.create(etc, "ssyncd").issue("lb1", 825, etc);
   }
 
   private static Settings read(Path example) throws Exception {
@@ -54,6 +54,10 @@ class ExamplesTest {
   void anExampleIsFineAsItStands(Path example) throws Exception {
     Settings settings = read(example);
     assertThat(settings.node().log().members()).hasSize(3);
+    NodeConfig.Promotion promotion = settings.node().promotion();
+    assertThat(promotion.gate()).as("the recommended setup").isEqualTo(NodeConfig.Gate.STRICT);
+    assertThat(promotion.trackFile()).contains(Path.of("/run/ssyncd/ready"));
+    assertThat(promotion.following().notifyFifo()).contains(Path.of("/run/ssyncd/keepalived.fifo"));
     List<Feed> feeds =
         switch (example.getFileName().toString()) {
           case "nftables-farm.conf" -> List.of(new Feed(Kind.NFT, Feed.ALL_TABLES));
@@ -121,7 +125,11 @@ class ExamplesTest {
 
   /** What deploy/keepalived says in its comments, over an example. */
   @ParameterizedTest
-  @CsvSource({"vip-follows-leader.conf, false", "leadership-follows-vip.conf, true"})
+  @CsvSource({
+    "vip-follows-leader.conf, false",
+    "vip-follows-leader-no-pound.conf, false",
+    "leadership-follows-vip.conf, true"
+  })
   void whatTheExamplesOfKeepalivedSayOfSsyncdIsFine(String file, boolean leadershipFollows)
       throws Exception {
     Path keepalived = Path.of("..", "deploy", "keepalived", file);

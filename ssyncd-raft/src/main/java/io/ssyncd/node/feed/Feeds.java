@@ -182,6 +182,17 @@ public final class Feeds implements HostRecords {
     return shown.stream().anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
   }
 
+  /** What the last writes should have put in place and did not, in words; null if nothing. */
+  public @Nullable String missing() {
+    List<String> missing =
+        shown.stream()
+            .map(local -> local.health().missing())
+            .filter(Objects::nonNull)
+            .limit(MAX_NAMED)
+            .toList();
+    return missing.isEmpty() ? null : String.join("; ", missing);
+  }
+
   /** What is still to be written on this host, by feed, in words; null if nothing is. */
   public @Nullable String unfinished() {
     List<String> all =

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -70,20 +71,28 @@ public final class NodeEnd {
     }
     CompletableFuture<Void> transfer =
         leads() ? parts.raft.transfer(successor.get()) : CompletableFuture.completedFuture(null);
-    CompletableFuture<Void> released = new CompletableFuture<>();
-    Runnable poll =
+    // Leadership is here after the transfer if that failed, or if the successor handed it back.
+    BooleanSupplier failed =
+        () -> (transfer.isDone() && leads()) || parts.successors.best().isEmpty();
+    boolean ended = poll(() -> !parts.track.isHoldingVip() || failed.getAsBoolean(), HAND_OVER);
+    if (!ended || parts.track.isHoldingVip()) {
+      log.warn("No other member has taken the VIP yet. This member stops anyway.");
+    } else if (!poll(() -> parts.merge.queues().stream().allMatch(q -> q.depth() == 0), LEAVE)) {
+      log.warn("Some sessions that were created during the handover have not reached the leader.");
+    }
+  }
+
+  /** Returns whether the condition became true in time. It is evaluated on the watch thread. */
+  private boolean poll(BooleanSupplier condition, Duration timeout) {
+    CompletableFuture<Void> met = new CompletableFuture<>();
+    Runnable check =
         () -> {
-          boolean failed = (transfer.isDone() && leads()) || parts.successors.best().isEmpty();
-          if (failed) {
-            released.completeExceptionally(new IllegalStateException("no successor"));
-          } else if (!parts.track.isHoldingVip()) {
-            released.complete(null);
+          if (!met.isDone() && condition.getAsBoolean()) {
+            met.complete(null);
           }
         };
-    parts.threads.watch().every(POLL, poll);
-    if (!await(released, HAND_OVER)) {
-      log.warn("No other member has taken the VIP yet. This member stops anyway.");
-    }
+    parts.threads.watch().every(POLL, check);
+    return await(met, timeout);
   }
 
   private boolean leads() {

@@ -268,6 +268,7 @@ public final class NodeParts {
             threads.track(),
             promotion::view,
             readiness::own,
+            feeds,
             traffic,
             members,
             successors,

@@ -1,6 +1,8 @@
 package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.vip.HeartbeatFile;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -48,11 +50,9 @@ final class StallWatch {
   }
 
   void begin() {
-    if (heartbeat != null) {
+    if (!parts.config.witness()) {
       parts.threads.node().every(INTERVAL, this::beat);
-      if (parts.config.promotion().drawsAddress()) {
-        parts.threads.watch().every(INTERVAL, this::check);
-      }
+      parts.threads.watch().every(INTERVAL, this::check);
     }
   }
 
@@ -83,17 +83,34 @@ final class StallWatch {
     stalled = missed.incrementAndGet() > maxMissed;
     if (stalled && !before) {
       log.error(
-          "The node thread has made no progress for {} ms. This member gives up the VIP if another"
-              + " one can serve. Restart the daemon if it does not recover.",
+          "The node thread has made no progress for {} ms. This member is not ready. Restart the"
+              + " daemon if it does not recover.",
           INTERVAL.toMillis() * maxMissed);
     } else if (before && !stalled) {
       log.info("The node thread is running again.");
     }
+    if (stalled) {
+      parts.announcer.publishStalled();
+    }
+    if (parts.config.promotion().drawsAddress()) {
+      yieldVip();
+    }
+  }
+
+  private void yieldVip() {
     boolean leads = stalled && parts.raft.status().role() == Role.LEADER;
     parts.track.stalled(stalled && !leads);
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
-      parts.successors.best().ifPresent(this::handOver);
+      parts
+          .successors
+          .bestWhere(StallWatch::canServe, parts.raft.status())
+          .ifPresent(this::handOver);
     }
+  }
+
+  private static boolean canServe(MemberReadiness member) {
+    return member.without(MemberReadiness.CLUSTER).problems().values().stream()
+        .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
   }
 
   private void handOver(String successor) {

@@ -3,6 +3,7 @@ package io.ssyncd.node.status;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.admin.PurgedFiles;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -21,6 +22,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Publishes this member's {@link Notice} when it has changed. It runs on the node's thread. */
 public final class Announcer {
@@ -35,6 +37,7 @@ public final class Announcer {
   private final PurgedFiles purged;
   private final ReadinessMonitor monitor;
   private final long startedMs = System.currentTimeMillis();
+  private @Nullable Notice last;
   private byte[] published = new byte[0];
 
   public Announcer(
@@ -63,25 +66,59 @@ public final class Announcer {
   /** To the members, if anything has changed. */
   public void publish() {
     MemberReadiness readiness = monitor.reported();
-    byte[] notice =
-        NoticeCodec.encode(
-            new Notice(
-                raft.status().appliedIndex(),
-                promotion.get().state(),
-                traffic.vip().holds(),
-                uncommitted.getAsBoolean(),
-                startedMs,
-                FarmHealth.of(readiness),
-                configurations(),
-                purged.index(),
-                digests.own(),
-                gate.reads(),
-                maintenance(),
-                services.notices(),
-                readiness));
-    if (!Arrays.equals(notice, published)) {
-      published = notice;
-      raft.publish(notice);
+    publish(
+        new Notice(
+            raft.status().appliedIndex(),
+            promotion.get().state(),
+            traffic.vip().holds(),
+            uncommitted.getAsBoolean(),
+            startedMs,
+            FarmHealth.of(readiness),
+            configurations(),
+            purged.index(),
+            digests.own(),
+            gate.reads(),
+            maintenance(),
+            services.notices(),
+            readiness));
+  }
+
+  /**
+   * Corrects the last notice while the node's thread is stuck, so that the other members do not
+   * count on this one. Any thread may call it. The next {@link #publish()} replaces the correction.
+   */
+  public synchronized void publishStalled() {
+    Notice notice = last;
+    if (notice == null) {
+      return;
+    }
+    MemberReadiness readiness =
+        notice
+            .readiness()
+            .with(MemberReadiness.DAEMON, Readiness.unavailable("its main loop is not running"));
+    publish(
+        new Notice(
+            notice.appliedIndex(),
+            notice.state(),
+            traffic.vip().holds(),
+            notice.servedAlone(),
+            startedMs,
+            FarmHealth.of(readiness),
+            notice.configurations(),
+            notice.purged(),
+            notice.marked(),
+            notice.reads(),
+            notice.maintenance(),
+            notice.services(),
+            readiness));
+  }
+
+  private synchronized void publish(Notice notice) {
+    last = notice;
+    byte[] encoded = NoticeCodec.encode(notice);
+    if (!Arrays.equals(encoded, published)) {
+      published = encoded;
+      raft.publish(encoded);
     }
   }
 

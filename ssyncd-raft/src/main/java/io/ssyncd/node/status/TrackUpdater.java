@@ -8,6 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.OutOfService;
+import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.UnwrittenRecords;
 import io.ssyncd.node.leader.LeadershipReturn;
 import io.ssyncd.node.leader.PromotionState;
@@ -46,6 +47,7 @@ public final class TrackUpdater {
   private final NodeLoop writer;
   private final Supplier<PromotionState.View> promotion;
   private final Supplier<MemberReadiness> readiness;
+  private final Feeds feeds;
   private final Successors successors;
   private final Traffic traffic;
   private final Members members;
@@ -71,6 +73,7 @@ public final class TrackUpdater {
       NodeLoop writer,
       Supplier<PromotionState.View> promotion,
       Supplier<MemberReadiness> readiness,
+      Feeds feeds,
       Traffic traffic,
       Members members,
       Successors successors,
@@ -84,6 +87,7 @@ public final class TrackUpdater {
     this.promotion = promotion;
     this.readiness = readiness;
     this.successors = successors;
+    this.feeds = feeds;
     this.traffic = traffic;
     this.members = members;
     this.uncommitted = uncommitted;
@@ -159,7 +163,13 @@ public final class TrackUpdater {
     now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
     now = policy.empty(now, whoMayServe(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      now = TrackPolicy.but(now, whatIsNotKnownToBeWell());
+      // Readiness omits records that a full table or a plug-in without a readiness check refused.
+      // Release 1.0.0 promised that 100 excludes those too.
+      String refused = feeds.missing();
+      now =
+          refused == null
+              ? TrackPolicy.but(now, whatIsNotKnownToBeWell())
+              : new TrackPolicy.Told(TrackFile.DEGRADED, refused);
     }
     if (drawsVip && !outOfService.is()) {
       now = duringHandover(now, view, nanos);

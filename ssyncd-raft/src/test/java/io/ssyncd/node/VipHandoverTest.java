@@ -1,0 +1,134 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The track values around a change of leader. The test moves the VIP in keepalived's place. */
+class VipHandoverTest {
+  @TempDir Path directory;
+  private TestCluster cluster;
+  private InetAddress vip;
+
+  @BeforeEach
+  void aServes() throws Exception {
+    vip = InetAddress.getByName("10.99.0.1");
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.vip = List.of(vip);
+    cluster.gate = NodeConfig.Gate.STRICT;
+    cluster.deadline = Duration.ofMinutes(1);
+    cluster.holdDown = Duration.ofHours(1);
+    cluster.startAll();
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.VERIFIED);
+    cluster.addresses.get("a").add(vip);
+    cluster.awaitState("a", NodeState.INGESTING);
+    cluster.f1("a").see(session("k", 1));
+    cluster.awaitCounts(1);
+  }
+
+  @AfterEach
+  void end() {
+    cluster.addresses.values().forEach(addresses -> addresses.remove(vip));
+    cluster.close();
+  }
+
+  private void awaitTrack(String name, String value) {
+    await().atMost(PATIENCE).until(() -> cluster.track(name).equals(value));
+  }
+
+  private void moveVip(String from, String to) {
+    cluster.addresses.get(to).add(vip);
+    cluster.addresses.get(from).remove(vip);
+  }
+
+  private Readiness readinessOfA(String subject) {
+    return cluster.node("c").status().members().stream()
+        .filter(member -> member.name().equals("a"))
+        .findFirst()
+        .orElseThrow()
+        .readiness()
+        .get(subject);
+  }
+
+  @Test
+  void aStoppingLeaderKeepsTheVipUntilItsSuccessorHasIt() throws Exception {
+    CountDownLatch writes = new CountDownLatch(1);
+    cluster.f1("b").gate = writes;
+    cluster.f1("c").gate = writes;
+    CompletableFuture<Void> stopped = CompletableFuture.runAsync(cluster.node("a")::close);
+    await().atMost(PATIENCE).until(() -> !cluster.log.transfers().isEmpty());
+    String successor = cluster.log.transfers().get(0);
+    cluster.awaitState(successor, NodeState.WRITING);
+    awaitTrack("a", "50");
+    assertThat(stopped).isNotDone();
+
+    writes.countDown();
+    awaitTrack(successor, "100");
+    moveVip("a", successor);
+    stopped.get();
+    assertThat(cluster.track("a")).isEqualTo("-254");
+    assertThat(directory.resolve("track/a.alive")).doesNotExist();
+  }
+
+  @Test
+  void leadershipReturnsToAHealthyHolderAfterAnUnplannedElection() {
+    cluster.logs.get("b").electAfterTimeouts();
+    cluster.log.elect("b");
+    await().atMost(PATIENCE).until(() -> cluster.log.transfers().equals(List.of("a")));
+    cluster.awaitState("a", NodeState.INGESTING);
+    awaitTrack("a", "100");
+  }
+
+  @Test
+  void leadershipDoesNotGoToACrashedHolder() {
+    cluster.logs.get("b").electAfterTimeouts();
+    cluster.log.crash("a");
+    cluster.log.elect("b");
+    awaitTrack("b", "100");
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void aLeaderWithAStuckNodeThreadGivesUpLeadershipAndTheVip() {
+    CompletableFuture<Void> gate = new CompletableFuture<>();
+    cluster.f1("a").nodeThreadGate = gate;
+    try {
+      awaitTrack("a", "-50");
+      assertThat(cluster.log.leader()).isNotEqualTo("a");
+      awaitTrack(cluster.log.leader(), "100");
+      await().atMost(PATIENCE).until(() -> readinessOfA(MemberReadiness.DAEMON).isProblem());
+      moveVip("a", cluster.log.leader());
+    } finally {
+      gate.complete(null);
+    }
+    awaitTrack("a", "-254");
+    await().atMost(PATIENCE).until(() -> !readinessOfA(MemberReadiness.DAEMON).isProblem());
+  }
+
+  @Test
+  void aMemberIsNotReadyWhileItsTrackFileCannotBeWritten() throws Exception {
+    Path obstacle = directory.resolve("track/.a.next");
+    await()
+        .atMost(PATIENCE)
+        .ignoreExceptions()
+        .until(() -> Files.createDirectory(obstacle) != null);
+    await().atMost(PATIENCE).until(() -> readinessOfA(MemberReadiness.VIP).isProblem());
+    await().atMost(PATIENCE).until(() -> !cluster.log.transfers().isEmpty());
+    Files.delete(obstacle);
+    await().atMost(PATIENCE).until(() -> !readinessOfA(MemberReadiness.VIP).isProblem());
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.node.vip;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The heartbeat file together with the check that keepalived runs on it. */
+class HeartbeatFileTest {
+  @TempDir Path directory;
+
+  private static int check(Path file) throws Exception {
+    return new ProcessBuilder("/bin/sh", "../deploy/keepalived/ssyncd-alive", file.toString())
+        .inheritIO()
+        .start()
+        .waitFor();
+  }
+
+  @Test
+  void theCheckFailsOnlyForAnOldHeartbeat() throws Exception {
+    Path file = directory.resolve("ready.alive");
+    HeartbeatFile heartbeat = new HeartbeatFile(file);
+    heartbeat.renew();
+    long beat = Long.parseLong(Files.readString(file).strip());
+
+    // An hour ahead, so that the result does not depend on the speed of this test.
+    Files.writeString(file, (beat + 360_000) + "\n");
+    assertThat(check(file)).isZero();
+    Files.writeString(file, (beat - 100) + "\n");
+    assertThat(check(file)).as("reaches the limit while the check waits").isOne();
+    Files.writeString(file, "garbage\n");
+    assertThat(check(file)).isZero();
+
+    heartbeat.close();
+    heartbeat.renew();
+    assertThat(file).doesNotExist();
+    assertThat(check(file)).isZero();
+  }
+
+  @Test
+  void removesAHeartbeatThatCannotBeRenewed() throws Exception {
+    Path file = directory.resolve("ready.alive");
+    HeartbeatFile heartbeat = new HeartbeatFile(file);
+    heartbeat.renew();
+    Files.createDirectory(directory.resolve(".ready.alive.next"));
+    heartbeat.renew();
+    assertThat(file).doesNotExist();
+  }
+}
