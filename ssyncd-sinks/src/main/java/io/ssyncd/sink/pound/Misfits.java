@@ -3,6 +3,7 @@ package io.ssyncd.sink.pound;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -19,6 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,11 +58,12 @@ final class Misfits {
 
   private volatile Optional<String> leadersDigest = Optional.empty();
   private volatile @Nullable Warning warning;
+  private volatile Readiness asFollower = Readiness.READY;
+  private volatile Readiness asLeader = Readiness.READY;
 
   // Owned by the thread that calls check.
   private @Nullable Inputs scanned;
   private Set<Backend> removedEverywhere = Set.of();
-  private Readiness result = Readiness.READY;
 
   Misfits(PoundLink link) {
     this.link = link;
@@ -106,8 +109,16 @@ final class Misfits {
         || reason == Reason.UNKNOWN_BACKEND;
   }
 
-  /** Returns whether the running Pound would accept the sessions. For one thread. */
-  Readiness check(TableView table) {
+  /**
+   * Returns the result of the last check. A backend that this host lacks stops counting as soon as
+   * it leads, or it would hand leadership back before the next check. From any thread.
+   */
+  Readiness readiness() {
+    return leadersDigest.isPresent() ? asFollower : asLeader;
+  }
+
+  /** Determines whether the running Pound would accept the sessions. For one thread. */
+  void check(TableView table) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
     Inputs inputs = new Inputs(farm, leaders, table.epoch());
@@ -116,11 +127,10 @@ final class Misfits {
     usedNanos
         .values()
         .removeIf(used -> newLeader || leaders.isEmpty() || now - used > IN_USE.toNanos());
-    if (scanDue.getAndSet(false) || !inputs.equals(scanned) || result.isProblem()) {
+    if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
       scanned = inputs;
       report(farm == null ? Map.of() : scan(table, farm, leaders));
     }
-    return result;
   }
 
   private Map<Reason, Long> scan(TableView table, PoundFarm farm, Optional<String> leaders) {
@@ -153,11 +163,8 @@ final class Misfits {
   }
 
   private void report(Map<Reason, Long> refused) {
-    result =
-        refused.keySet().stream()
-            .findFirst()
-            .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))
-            .orElse(Readiness.READY);
+    asFollower = firstOf(refused.keySet().stream());
+    asLeader = firstOf(refused.keySet().stream().filter(Reason::isFaultOfHost));
     warning =
         refused.entrySet().stream()
             .filter(each -> each.getKey().isFaultOfHost())
@@ -166,9 +173,19 @@ final class Misfits {
             .orElse(null);
   }
 
+  private static Readiness firstOf(Stream<Reason> reasons) {
+    return reasons
+        .findFirst()
+        .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))
+        .orElse(Readiness.READY);
+  }
+
   private Warning warning(Reason reason, long count) {
-    return new Warning(
-        reason == Reason.RENAMED_SERVICE ? "renamed-service" : "sessions-refused",
+    WarningCatalogue code =
+        reason == Reason.RENAMED_SERVICE
+            ? WarningCatalogue.RENAMED_SERVICE
+            : WarningCatalogue.SESSIONS_REFUSED;
+    return code.with(
         "%s: this host's Pound would refuse %d sessions: %s"
             .formatted(scope, count, explain(reason)));
   }

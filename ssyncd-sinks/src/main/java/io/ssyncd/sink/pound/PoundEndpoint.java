@@ -284,11 +284,12 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.get(table));
+    return Optional.of(readiness.get(table).worse(misfits.readiness()));
   }
 
   private Readiness check(TableView table) {
-    return monitor.check().worse(checkConfigurationIsKnown(table)).worse(misfits.check(table));
+    misfits.check(table);
+    return monitor.check().worse(checkConfigurationIsKnown(table));
   }
 
   /** No session can be written to a Pound whose configuration is unknown. */

@@ -27,6 +27,11 @@ class MisfitsTest extends PoundFixture {
     misfits.learnLeadersDigest(sameDigest);
   }
 
+  private Readiness check() {
+    misfits.check(table);
+    return misfits.readiness();
+  }
+
   private void apply(Mutation mutation) {
     table.apply(mutation);
     misfits.changed(List.of(mutation));
@@ -34,15 +39,15 @@ class MisfitsTest extends PoundFixture {
 
   @Test
   void reportsTheTrueReasonAtTheNextCheckAndEndsWithTheSession() {
-    assertThat(misfits.check(table)).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
     HttpSession moved =
         new HttpSession(httpKey(0, 0, "secret"), 0, Bytes.utf8("10.9.9.9"), nowS.get() * 1000);
     apply(new Mutation.Put(moved));
-    assertThat(misfits.check(table).reason()).contains("address-changed").doesNotContain("secret");
+    assertThat(check().reason()).contains("address-changed").doesNotContain("secret");
     assertThat(misfits.warning()).map(Warning::code).contains("sessions-refused");
 
     apply(new Mutation.Delete(moved.key()));
-    assertThat(misfits.check(table)).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
     assertThat(misfits.warning()).isEmpty();
   }
 
@@ -50,22 +55,23 @@ class MisfitsTest extends PoundFixture {
   void aBackendThatOnlyTheLeaderHasIsAProblemWithoutTraffic() {
     misfits.learnLeadersDigest(Optional.of("another"));
     table.put(session(0, 0, 2, "anna", 0));
-    assertThat(misfits.check(table).reason()).contains("unknown-backend");
+    assertThat(check().reason()).contains("unknown-backend");
 
     misfits.learnLeadersDigest(sameDigest);
-    assertThat(misfits.check(table)).as("removed on all members").isEqualTo(Readiness.READY);
+    assertThat(check()).as("removed on all members").isEqualTo(Readiness.READY);
     misfits.learnLeadersDigest(Optional.of("an unrelated later change"));
-    assertThat(misfits.check(table)).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
   }
 
   /** The leader's file has been edited too, but its Pound has not been restarted. */
   @Test
   void aBackendThatTheLeaderStillUsesIsAProblemUntilThisMemberLeads() {
-    assertThat(misfits.check(table)).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
     apply(new Mutation.Put(session(0, 0, 2, "anna", 0)));
-    assertThat(misfits.check(table).reason()).contains("unknown-backend");
+    assertThat(check().reason()).contains("unknown-backend");
 
     misfits.learnLeadersDigest(Optional.empty());
-    assertThat(misfits.check(table)).isEqualTo(Readiness.READY);
+    assertThat(misfits.readiness()).isEqualTo(Readiness.READY);
+    assertThat(check()).isEqualTo(Readiness.READY);
   }
 }

@@ -23,6 +23,9 @@ final class NftStore implements RecordStore {
       add table inet shop
       add map %1$s { type ipv4_addr : mark; flags timeout; timeout %3$dd; }
       add map %2$s { type ipv6_addr . inet_service : mark; flags timeout; timeout %3$dd; }
+      add chain inet shop choose { type filter hook prerouting priority 0; }
+      add rule inet shop choose udp dport 9 meta mark set ip saddr map @clients4
+      add rule inet shop choose udp dport 9 meta mark set ip6 saddr . udp sport map @clients6
       """
           .formatted(IPV4_MAP, IPV6_MAP, Testbed.RECORD_LIFETIME.toDays());
 
@@ -30,7 +33,7 @@ final class NftStore implements RecordStore {
   private static final Pattern ELEMENT =
       Pattern.compile("(\\S+(?: \\. \\d+)?)(?: timeout \\S+)? expires \\S+ : (0x\\w+)");
 
-  /** Creates the maps. */
+  /** Creates the maps, and rules that use them: without those, a member is not ready. */
   NftStore(List<Host> hosts) {
     hosts.forEach(host -> nft(host, RULES));
   }

@@ -51,6 +51,9 @@ class NftOperatorTest {
       L4Farm.load(balancer, NftExample.RULES);
       balancer.run("nft", "add table ip kube");
       balancer.run("nft", "add set", SET, "{ type ipv4_addr; flags dynamic,timeout; timeout 3h; }");
+      balancer.run("nft", "add chain ip kube in { type filter hook input priority 0; }");
+      balancer.run("nft", "add rule ip kube in ip saddr @" + SET.split(" ")[2] + " accept");
+      balancer.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
     }
     cluster =
         ClusterSpec.in(dir)
@@ -105,6 +108,24 @@ class NftOperatorTest {
         .contains("nft " + MAP)
         .containsPattern("(?m)^inet shop clients4 .* 0x200 +1$");
     assertThat(follower.ctl("status").ok().out()).contains("nft (all maps)", "nft " + MAP);
+  }
+
+  @Test
+  void aStandbyThatLostItsRulesFailsTheStatusOfEveryMember() throws Exception {
+    network.of(follower).run("nft", "flush table inet shop");
+    try {
+      for (Member member : cluster.members()) {
+        cluster.awaitThat(
+            member.name() + " reports it",
+            () -> member.ctl("status").out().contains("no active rule uses the map " + MAP));
+      }
+      assertThat(leader.ctl("health").exit()).isEqualTo(1);
+    } finally {
+      L4Farm.load(network.of(follower), NftExample.RULES);
+    }
+    for (Member member : cluster.members()) {
+      cluster.awaitThat(member.name() + " is healthy", () -> member.ctl("health").exit() == 0);
+    }
   }
 
   @Test
