@@ -30,6 +30,8 @@ public final class PoundMonitor {
   private static final Logger log = LoggerFactory.getLogger(PoundMonitor.class);
 
   private final PoundLink link;
+  private final Duration pingInterval;
+  private final Duration pingTimeout;
   private @Nullable PoundConnection watched;
   private @Nullable SocketVisits visits;
   private long connectedNanos;
@@ -38,7 +40,13 @@ public final class PoundMonitor {
 
   /** Creates a monitor of that link's Pound. */
   public PoundMonitor(PoundLink link) {
+    this(link, PING_INTERVAL, PING_TIMEOUT);
+  }
+
+  PoundMonitor(PoundLink link, Duration pingInterval, Duration pingTimeout) {
     this.link = link;
+    this.pingInterval = pingInterval;
+    this.pingTimeout = pingTimeout;
   }
 
   /** Returns whether Pound runs and reports its sessions. Its configuration is not considered. */
@@ -96,10 +104,10 @@ public final class PoundMonitor {
   /** Sends a ping when one is due, and returns whether the last one is still unread. */
   private boolean isPingOverdue(PoundConnection connection, long now) {
     if (connection.isPingUnread()) {
-      return now - pingNanos > PING_TIMEOUT.toNanos();
+      return now - pingNanos > pingTimeout.toNanos();
     }
     boolean visible = connection.peer().process().pid() != 0;
-    Duration interval = visible ? PING_INTERVAL : PING_INTERVAL_WITHOUT_PROC;
+    Duration interval = visible ? pingInterval : PING_INTERVAL_WITHOUT_PROC;
     try {
       if (now - pingNanos >= interval.toNanos() && connection.pingIfIdle(interval)) {
         pingNanos = now;
