@@ -117,7 +117,11 @@ class NftOperatorTest {
       for (Member member : cluster.members()) {
         cluster.awaitThat(
             member.name() + " reports it",
-            () -> member.ctl("status").out().contains("no active rule uses the map " + MAP));
+            () ->
+                member
+                    .ctl("-o", "json", "status")
+                    .out()
+                    .contains("no active rule uses the map " + MAP));
       }
       assertThat(leader.ctl("health").exit()).isEqualTo(1);
     } finally {
