@@ -160,7 +160,7 @@ public enum WarningCatalogue {
       "Synchronise that host's clock with NTP.",
       "A member's clock is off by more than `cluster.clock-limit` (1 s). The ages of kernel table"
           + " entries are [corrected](decisions/clocks.md#whose-clock) by the estimated offset."
-          + " Session times are not, so sessions appear older or younger by that offset.",
+          + " Session times are corrected from 2 s on, if most members' clocks agree.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
       Topic.CLUSTER,
