@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.SessionRecord;
@@ -43,7 +44,7 @@ public final class Standby {
   private volatile @Nullable Queue queue;
   private Mode mode = Mode.STOPPED;
 
-  /** Since when the source has run without a break, in either mode; wall-clock milliseconds. */
+  /** Since when the source has run without a break, in either mode; by the clock of its records. */
   private long sinceMs;
 
   private long neededUntilNanos = System.nanoTime();
@@ -99,7 +100,9 @@ public final class Standby {
 
   private void enter(Mode next) {
     if (mode == Mode.STOPPED) {
-      sinceMs = System.currentTimeMillis() - LOOK_BACK.toMillis();
+      HostClock clock = HostClock.system();
+      long nowMs = local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
+      sinceMs = nowMs - LOOK_BACK.toMillis();
     }
     mode = next;
   }

@@ -168,7 +168,7 @@ public final class PoundSink implements SessionSink {
                   held,
                   link.farm().readBy(pound.peer()),
                   description,
-                  link.config().clock().millis(),
+                  link.config().clock().clusterMillis(),
                   0,
                   changed::add,
                   new ScopeReport.Tally(scope))
