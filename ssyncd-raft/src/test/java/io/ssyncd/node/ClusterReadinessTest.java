@@ -234,6 +234,16 @@ class ClusterReadinessTest {
   }
 
   @Test
+  void clientsAreNotHandedToAStandbyWithoutItsProxy() throws Exception {
+    cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
+    cluster.hosts.get("b").prepare(F1).unreachable = true;
+    start();
+    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.OUTAGE);
+
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+  }
+
+  @Test
   void aPlugInThatPredatesTheModelIsNotJudgedByItsBacklog() throws Exception {
     start();
     cluster.f1("b").readiness = null;

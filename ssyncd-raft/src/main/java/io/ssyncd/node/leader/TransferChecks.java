@@ -9,7 +9,9 @@ import io.ssyncd.node.members.Members;
 import io.ssyncd.node.members.Members.Known;
 import io.ssyncd.node.members.Successors;
 import io.ssyncd.node.readiness.Ranking;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param own this member's readiness, which is newer than its notice
  * @param hasClients whether clients are known to use this host now
+ * @param vipFollowsLeader whether the handover would move clients to the target
  */
 public record TransferChecks(
     String self,
@@ -26,7 +29,8 @@ public record TransferChecks(
     Members members,
     Successors successors,
     Supplier<MemberReadiness> own,
-    BooleanSupplier hasClients) {
+    BooleanSupplier hasClients,
+    boolean vipFollowsLeader) {
 
   /** See {@link io.ssyncd.node.SyncNode#checkTransfer}. */
   public TransferCheck check(@Nullable String member) {
@@ -67,9 +71,16 @@ public record TransferChecks(
         : new TransferCheck(name, Verdict.PROCEED, "");
   }
 
+  /** If the handover moves clients, an absent proxy is an outage even where it is deliberate. */
   private MemberReadiness readiness(Known known) {
-    return known.name().equals(self)
-        ? own.get()
-        : known.readiness().without(MemberReadiness.CLUSTER);
+    MemberReadiness readiness =
+        known.name().equals(self) ? own.get() : known.readiness().without(MemberReadiness.CLUSTER);
+    Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
+    subjects.replaceAll(
+        (subject, its) ->
+            vipFollowsLeader && its.impact() == Readiness.Impact.OUTAGE
+                ? Readiness.unavailable(its.reason())
+                : its);
+    return MemberReadiness.of(subjects);
   }
 }

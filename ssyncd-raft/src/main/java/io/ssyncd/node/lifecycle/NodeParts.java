@@ -258,7 +258,8 @@ public final class NodeParts {
             members,
             successors,
             readiness::own,
-            () -> traffic.vip().holds() || feeds.hasClients());
+            () -> traffic.vip().holds() || feeds.hasClients(),
+            config.promotion().drawsAddress());
     this.leadershipReturn = new LeadershipReturn(config, raft, members, successors, transfers);
     this.track =
         new TrackUpdater(
