@@ -17,7 +17,8 @@ public final class OutOfService {
   /** As it was left in that directory. */
   public OutOfService(Path dataDirectory) {
     this.file = dataDirectory.resolve("out-of-service");
-    this.out = Files.exists(file);
+    // If a disk error hides the answer, the host may be under maintenance and must not get clients.
+    this.out = !Files.notExists(file);
   }
 
   /** Whether it is out of service. */

@@ -2,7 +2,6 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.session.Kind;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +19,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   static final String VIP = "the address/";
   private static final String MAINTENANCE = "its service/";
   private static final String OTHER_PREFIX = "/";
-  private static final String FARM_PREFIX = Kind.HTTP.word() + " ";
+  private static final String FARM_PREFIX = "http ";
 
   /** No problems. */
   public static final FarmHealth GOOD = new FarmHealth(Collections.emptySortedMap());
