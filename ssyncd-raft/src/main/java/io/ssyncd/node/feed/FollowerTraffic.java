@@ -1,7 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.HashMap;
@@ -63,7 +63,7 @@ public final class FollowerTraffic {
     warning =
         merged.isEmpty() && lost.isEmpty()
             ? null
-            : WarningCode.FOLLOWER_TRAFFIC.with(
+            : WarningCatalogue.FOLLOWER_TRAFFIC.with(
                 "Clients use this node's Pound, but another node leads."
                     + sentence(merged, "are forwarded to the leader")
                     + sentence(lost, "are not being replicated")

@@ -3,8 +3,8 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
@@ -119,7 +119,7 @@ public final class Traffic implements AutoCloseable {
             Optional.ofNullable(refused)
                 .map(
                     why ->
-                        WarningCode.VIP_REFUSED.with(
+                        WarningCatalogue.VIP_REFUSED.with(
                             "This host cannot take the VIP: " + why + ".")))
         .flatMap(Optional::stream);
   }

@@ -1,7 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketException;
@@ -127,7 +127,7 @@ public final class VipWatch {
       if (warning == null) {
         log.warn("this host's addresses cannot be read", e);
       }
-      warning = WarningCode.VIP_UNKNOWN.with("this host's addresses cannot be read: " + e);
+      warning = WarningCatalogue.VIP_UNKNOWN.with("this host's addresses cannot be read: " + e);
     }
   }
 
@@ -136,7 +136,7 @@ public final class VipWatch {
     warning =
         master != null
             ? null
-            : WarningCode.VIP_UNKNOWN.with(
+            : WarningCatalogue.VIP_UNKNOWN.with(
                 "keepalived has said nothing since this daemon started, so nobody knows whether"
                     + " traffic comes here; name the address in promotion.vip, or wait for"
                     + " keepalived's next word");

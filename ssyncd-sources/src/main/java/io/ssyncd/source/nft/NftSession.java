@@ -2,6 +2,7 @@ package io.ssyncd.source.nft;
 
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -31,7 +32,7 @@ final class NftSession implements Runnable {
    */
   private static final double MAX_SHARE = 0.04;
 
-  private static final String UNAVAILABLE = "nft-unavailable";
+  private static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
 
   private static final Logger log = LoggerFactory.getLogger(NftSession.class);
 
@@ -111,7 +112,7 @@ final class NftSession implements Runnable {
   public void run() {
     String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
     log.info("{} from maps {}", activity, config.maps());
-    health.clear("table-emptied");
+    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
     health.clear("deletions");
     NetfilterEvents events = config.conntrack() ? new NetfilterEvents(newClients) : null;
     try {
@@ -187,7 +188,11 @@ final class NftSession implements Runnable {
     }
     if (followed.look(maps(), System.nanoTime())) {
       schedule.retain(followed.names());
-      for (String code : List.of("table-slow", "table-unreadable", "nft-map-full")) {
+      for (String code :
+          List.of(
+              WarningCatalogue.TABLE_SLOW.code(),
+              WarningCatalogue.TABLE_UNREADABLE.code(),
+              WarningCatalogue.NFT_MAP_FULL.code())) {
         health.retain(code, followed.names());
       }
     }
@@ -225,7 +230,7 @@ final class NftSession implements Runnable {
       long cost = spentNanos(from) - begin;
       long now = System.nanoTime();
       map.looked(now, cost);
-      health.clear("table-unreadable", name);
+      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (!same) {
         followed.missed();
         schedule.busy(name, now);
@@ -241,7 +246,10 @@ final class NftSession implements Runnable {
     } catch (IOException e) {
       letGo(); // Nobody knows what the socket says next.
       schedule.skip(name, System.nanoTime());
-      if (health.warn("table-unreadable", name, "map " + name + " cannot be read: " + e)) {
+      if (health.warn(
+          WarningCatalogue.TABLE_UNREADABLE.code(),
+          name,
+          "map " + name + " cannot be read: " + e)) {
         log.warn("map {} cannot be read: {}", name, e.toString());
       }
     }
@@ -261,11 +269,11 @@ final class NftSession implements Runnable {
               + " takes "
               + shape.size()
               + " elements, and has nearly as many: declare it with a larger size";
-      if (health.warn("nft-map-full", shape.name(), text)) {
+      if (health.warn(WarningCatalogue.NFT_MAP_FULL.code(), shape.name(), text)) {
         log.warn(text);
       }
     } else {
-      health.clear("nft-map-full", shape.name());
+      health.clear(WarningCatalogue.NFT_MAP_FULL.code(), shape.name());
     }
   }
 

@@ -1,6 +1,7 @@
 package io.ssyncd.source.recent;
 
 import io.ssyncd.node.Intake;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -110,7 +111,7 @@ final class RecentSession implements Runnable {
   public void run() {
     String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
     log.info("{} from {}", activity, tables.files());
-    health.clear("table-emptied");
+    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
     health.clear("deletions");
     try {
       while (!reporter.isSilent()) {
@@ -149,10 +150,11 @@ final class RecentSession implements Runnable {
         round();
       }
       failed = false;
-      health.clear("recent-failure");
+      health.clear(WarningCatalogue.RECENT_FAILURE.code());
     } catch (RuntimeException e) {
       failed = true;
-      if (health.warn("recent-failure", "", "reading the tables failed: " + e)) {
+      if (health.warn(
+          WarningCatalogue.RECENT_FAILURE.code(), "", "reading the tables failed: " + e)) {
         log.error("reading the tables failed", e);
       }
     }
@@ -164,9 +166,9 @@ final class RecentSession implements Runnable {
       looked.retainAll(presence.present());
       uncompared.retainAll(presence.present());
       schedule.retain(presence.present());
-      health.retain("table-unreadable", presence.present());
-      health.retain("table-slow", presence.present());
-      health.retain("table-hits", presence.present());
+      health.retain(WarningCatalogue.TABLE_UNREADABLE.code(), presence.present());
+      health.retain(WarningCatalogue.TABLE_SLOW.code(), presence.present());
+      health.retain(WarningCatalogue.TABLE_HITS.code(), presence.present());
     }
     boolean unused = takeHint();
     for (String name : List.copyOf(presence.present())) {
@@ -250,7 +252,7 @@ final class RecentSession implements Runnable {
       tables.read(name, reading, between);
       long cost = ProcessorTime.nanos() - begin - (besides - before);
       health.look();
-      health.clear("table-unreadable", name);
+      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (table.isGone()) {
         presence.missed(); // What was read may be of two tables.
         schedule.busy(name, System.nanoTime());
@@ -270,7 +272,10 @@ final class RecentSession implements Runnable {
         return;
       }
       schedule.skip(name, System.nanoTime());
-      if (health.warn("table-unreadable", name, "table " + name + " cannot be read: " + e)) {
+      if (health.warn(
+          WarningCatalogue.TABLE_UNREADABLE.code(),
+          name,
+          "table " + name + " cannot be read: " + e)) {
         log.warn("table {} cannot be read: {}", name, e.toString());
       }
     } finally {
@@ -295,11 +300,11 @@ final class RecentSession implements Runnable {
       }
       newClients += changes.newClients();
       if (changes.translated()) {
-        health.clear("jiffies-clock");
+        health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }
       return changed;
     } catch (IOException e) {
-      if (health.warn("jiffies-clock", "", e.toString())) {
+      if (health.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", e.toString())) {
         log.warn("changes of recent entries cannot be reported: {}", e.toString());
       }
       return false;
@@ -319,7 +324,7 @@ final class RecentSession implements Runnable {
               + (rows - before.size())
               + " entries; they are written back";
       log.warn(text);
-      health.warn("table-emptied", table.name(), text);
+      health.warn(WarningCatalogue.TABLE_EMPTIED.code(), table.name(), text);
       writeBackWanted = true;
     }
   }
