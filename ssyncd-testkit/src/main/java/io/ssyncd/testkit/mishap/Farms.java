@@ -14,10 +14,9 @@ import java.util.stream.IntStream;
 final class Farms {
   static final String VIP = KeepalivedExample.VIP;
 
-  /** The first two bytes of all client addresses. */
-  static final String CLIENT_PREFIX = "10.9.";
+  /** The addresses of all clients. They exist only in the drill's namespaces. */
+  static final String CLIENT_NETWORK = "10.64.0.0/10";
 
-  static final String CLIENT_NETWORK = CLIENT_PREFIX + "0.0/16";
   static final int BACKEND_PORT = 8080;
   static final List<String> BACKENDS =
       IntStream.rangeClosed(211, 214).mapToObj(host -> BalancerNetwork.PREFIX + host).toList();
@@ -44,6 +43,11 @@ final class Farms {
       IntStream.range(0, BACKENDS.size()).mapToObj(i -> "_l4_0x30" + i + "_sessions").toList();
 
   private Farms() {}
+
+  /** The address of a client. It repeats after four million clients, long after its TTL. */
+  static String clientAddress(int number) {
+    return "10.%d.%d.%d".formatted(64 + number / 62_500 % 64, number / 250 % 250, 1 + number % 250);
+  }
 
   static Farm pound() {
     return pound(BACKENDS);

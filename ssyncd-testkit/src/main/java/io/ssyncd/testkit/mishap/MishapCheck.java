@@ -31,6 +31,7 @@ final class MishapCheck {
   /** The limit of each wait in the check by conditions. Only a fault should reach it. */
   private static final Duration CONDITION_LIMIT = Duration.ofMinutes(2);
 
+  private static final Duration PASSING_LIMIT = Duration.ofSeconds(30);
   private static final int NEW_CLIENTS_PER_SECOND = 4;
 
   private final boolean byConditions;
@@ -54,13 +55,7 @@ final class MishapCheck {
     }
     Thread.sleep(DETECTION_TIME.toMillis());
     if (byConditions) {
-      // If this wait fails, the checks below decide whether exit code 0 is justified.
-      boolean unused =
-          Wait.until(
-              CONDITION_LIMIT,
-              () ->
-                  testbed.statuses().stream().noneMatch(Status::healthy)
-                      || (!scenario.lasting() && traffic.requestAll().isEmpty()));
+      awaitVerdict(scenario, testbed);
     }
     Optional<Balancer> killed = checkPromise(testbed, round);
     traffic.stopNewClients();
@@ -77,6 +72,21 @@ final class MishapCheck {
         traffic.moved(move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
     movedClients += moved.size();
     round.note("established clients moved in the whole round: " + Traffic.describe(moved));
+  }
+
+  /**
+   * Waits until no member exits 0, or until a passing mishap is over. If a wait reaches its limit,
+   * {@link #checkPromise} decides whether the exit codes are justified.
+   */
+  private static void awaitVerdict(Scenario scenario, Testbed testbed)
+      throws IOException, InterruptedException {
+    Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::healthy);
+    Wait.Condition over =
+        () -> !scenario.lasting() && anyHealthy.holds() && testbed.traffic().requestAll().isEmpty();
+    // Without this wait, a slow host would skip the failover after most passing mishaps.
+    if (scenario.lasting() || !Wait.until(PASSING_LIMIT, over)) {
+      boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || over.holds());
+    }
   }
 
   private static Mishap.Target target(

@@ -12,10 +12,13 @@ final class Rounds implements AutoCloseable {
     void run(Testbed testbed, Round round) throws IOException, InterruptedException;
   }
 
+  private static final int START_ATTEMPTS = 2;
+
   private final Testbed.Setup setup;
   private final List<String> failures = new ArrayList<>();
   private volatile @Nullable Testbed current;
   private int testbeds;
+  private int unhealthyClusters;
   private int count;
 
   Rounds(Testbed.Setup setup) {
@@ -26,7 +29,7 @@ final class Rounds implements AutoCloseable {
    * Runs and prints one round.
    *
    * @param replay the arguments of the drill that repeat this round
-   * @throws IOException if a new cluster does not become healthy
+   * @throws IOException if two new clusters in a row do not become healthy
    */
   void run(String title, String replay, Body body) throws IOException, InterruptedException {
     Testbed testbed = testbed();
@@ -49,13 +52,30 @@ final class Rounds implements AutoCloseable {
     }
   }
 
+  /** A cluster that does not become healthy fails the drill, but the remaining rounds still run. */
   private Testbed testbed() throws IOException, InterruptedException {
     Testbed testbed = current;
-    if (testbed == null) {
+    if (testbed != null && !testbed.awaitHealthy()) {
+      System.out.println("FAILED between rounds:\n" + Testbed.describe(testbed.statuses()));
+      unhealthyClusters++;
+      close();
+      testbed = null;
+    }
+    for (int attempt = 1; testbed == null; attempt++) {
       testbed = Testbed.create(setup, setup.directory().resolve("cluster" + ++testbeds));
       current = testbed;
-      testbed.start();
-      testbed.dismissNewClients();
+      try {
+        testbed.start();
+        testbed.dismissNewClients();
+      } catch (IOException e) {
+        if (attempt == START_ATTEMPTS) {
+          throw e;
+        }
+        System.out.println("FAILED start: " + e.getMessage());
+        unhealthyClusters++;
+        close();
+        testbed = null;
+      }
     }
     return testbed;
   }
@@ -64,7 +84,11 @@ final class Rounds implements AutoCloseable {
   boolean summarise() {
     failures.forEach(failure -> System.out.println("FAILED " + failure));
     System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);
-    return failures.isEmpty();
+    if (unhealthyClusters > 0) {
+      System.out.println(
+          "FAILED: " + unhealthyClusters + " cluster(s) were not healthy before a round.");
+    }
+    return failures.isEmpty() && unhealthyClusters == 0;
   }
 
   /** Removes the current testbed. A shutdown hook may call this. */

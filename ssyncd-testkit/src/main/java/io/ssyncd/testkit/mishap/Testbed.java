@@ -129,6 +129,11 @@ final class Testbed implements AutoCloseable {
     }
   }
 
+  /** Returns whether every member exits 0, now or before the limit. */
+  boolean awaitHealthy() throws IOException, InterruptedException {
+    return Wait.until(START_LIMIT, () -> statuses().stream().allMatch(Status::healthy));
+  }
+
   /** The directory with each balancer's configuration files and logs. */
   Path directory() {
     return directory;

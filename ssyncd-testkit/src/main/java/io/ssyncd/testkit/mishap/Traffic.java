@@ -97,8 +97,7 @@ final class Traffic implements AutoCloseable {
   }
 
   private String nextAddress() {
-    int number = addresses.getAndIncrement();
-    return Farms.CLIENT_PREFIX + (number / 250) + "." + (1 + number % 250);
+    return Farms.clientAddress(addresses.getAndIncrement());
   }
 
   /** Starts the continuous requests of the regular clients. */
