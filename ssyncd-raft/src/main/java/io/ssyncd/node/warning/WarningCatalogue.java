@@ -428,7 +428,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Clients reach a follower",
       "Move the VIP, or run ssyncdctl switch master on this member.",
-      "Clients reach a follower's Pound, and their sessions are not replicated.",
+      "Clients have been reaching a follower's Pound for 30 s. The message says whether their"
+          + " sessions are forwarded to the leader. They are not if the VIP is elsewhere, with"
+          + " `http.adopt = never`, or if the leader is unreachable or runs 1.0.0.",
       "Move the VIP, or run `ssyncdctl switch master` on this node."),
   NOT_KEPT_CURRENT(
       Topic.POUND,
@@ -437,11 +439,11 @@ public enum WarningCatalogue {
       "A standby's Pound is not up to date",
       "Wait after a start. Otherwise bring the VIP and the leader together.",
       "This follower has paused writes to a Pound that it normally keeps current"
-          + " (`http.materialise`): the Pound has traffic, this host holds the VIP, or it was the"
-          + " leader a moment ago and the VIP's location is unknown. Alternatively, this daemon or"
-          + " its Pound has just started and sessions are still being written, so a failover to"
-          + " this node would wait for them.",
-      "Move the VIP or the leadership. The pause ends one minute after the last traffic or after"
+          + " (`http.materialise`), because `http.adopt = never` and the Pound has traffic, this"
+          + " host holds the VIP, or it was the leader a moment ago and the VIP's location is"
+          + " unknown. Alternatively, this daemon or its Pound has just started and sessions are"
+          + " still being written, so a failover to this node would wait for them.",
+      "Move the VIP or the leadership. The pause ends 5 s after the last traffic or after"
           + " this node led. After a start, wait before you take the next balancer out of"
           + " service."),
   SINK_FAILED(
