@@ -25,12 +25,14 @@ import org.jspecify.annotations.Nullable;
  * @param atMs milliseconds since 1970
  */
 public record DropWatermark(Target target, long atMs) {
+  private static final Scope NO_FARM = Scope.farm("(purge watermark)");
+
   /**
    * The operation of a command that only carries a watermark. It clears a farm that does not exist,
    * so it changes no record in any release.
    */
   public static final Entry.Operation.Clear NO_OP =
-      new Entry.Operation.Clear(Kind.HTTP, Scope.farm("(purge watermark)"));
+      new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);
 
   private static final int VERSION = 8;
   private static final long MAX_MS = (1L << 48) - 1;
