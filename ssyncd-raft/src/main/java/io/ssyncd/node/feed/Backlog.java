@@ -54,7 +54,12 @@ final class Backlog {
     changes += records;
   }
 
-  /** Records that the sink may lack any record: it was emptied, or the table was replaced. */
+  /** Records that a snapshot replaced the table, so any record may have changed. */
+  synchronized void tableReplaced() {
+    changes += Integer.MAX_VALUE;
+  }
+
+  /** Records that the sink was emptied, or that a new process took its place. */
   synchronized void lostContents() {
     losses++;
   }

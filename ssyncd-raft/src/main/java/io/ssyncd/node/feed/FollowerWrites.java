@@ -53,7 +53,9 @@ public final class FollowerWrites implements TableListener {
   private static final Duration FILLING = Duration.ofSeconds(10);
 
   private static final Duration RETRY = Duration.ofSeconds(2);
-  private static final Duration RETRY_MOST = Duration.ofMinutes(1);
+
+  /** Short, because the member is not ready until a write succeeds. */
+  private static final Duration RETRY_MOST = Duration.ofSeconds(5);
 
   private volatile NodeConfig.Materialise config;
   private final String self;
@@ -255,15 +257,21 @@ public final class FollowerWrites implements TableListener {
                 }
               });
     } else if (entry instanceof Entry.Command command
-            && command.operation() instanceof Entry.Operation.Clear
-        || entry instanceof Entry.Restore restore
-            && restore.step() instanceof Entry.RestoreStep.End) {
+        && command.operation() instanceof Entry.Operation.Clear) {
+      compareAll();
+    } else if (entry instanceof Entry.Restore restore
+        && restore.step() instanceof Entry.RestoreStep.End) {
       restored(index);
     }
   }
 
   @Override
   public void restored(long index) {
+    feeds.all().forEach(local -> local.backlog().tableReplaced());
+    compareAll();
+  }
+
+  private void compareAll() {
     feeds.all().forEach(local -> local.changed(List.of()));
     followed.values().forEach(each -> each.changed(Set.of()));
   }

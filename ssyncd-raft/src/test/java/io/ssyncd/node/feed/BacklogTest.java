@@ -64,6 +64,16 @@ class BacklogTest {
   }
 
   @Test
+  void afterASnapshotAnyRecordMayBeMissing() {
+    write(0, 0);
+    backlog.tableReplaced();
+    assertThat(at(0).backlog()).isEqualTo(TOTAL);
+
+    write(0, 0);
+    assertThat(at(0)).isEqualTo(Readiness.READY);
+  }
+
+  @Test
   void theEstimateFollowsTheMeasuredCost() {
     for (int i = 0; i < 20; i++) {
       write(1_000, SECOND);
