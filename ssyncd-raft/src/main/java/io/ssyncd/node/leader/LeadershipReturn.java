@@ -35,6 +35,9 @@ public final class LeadershipReturn {
   private CompletableFuture<Void> transfer = CompletableFuture.completedFuture(null);
   private long transferTerm = -1;
 
+  /** A holder that has resumed on a busy host gets more time to report that it follows. */
+  private boolean holderAnswers;
+
   public LeadershipReturn(
       NodeConfig config,
       ReplicatedLog raft,
@@ -50,7 +53,8 @@ public final class LeadershipReturn {
 
   /** Returns whether this member leads but must not take the VIP from its holder yet. */
   public boolean isPending(PromotionState.View view, VipWatch vip) {
-    Duration wait = transfer.isDone() ? WINDOW : config.promotion().deadline();
+    Duration window = holderAnswers ? WINDOW.multipliedBy(2) : WINDOW;
+    Duration wait = transfer.isDone() ? window : config.promotion().deadline();
     return view.leads()
         && config.promotion().drawsAddress()
         && !vip.here()
@@ -63,11 +67,14 @@ public final class LeadershipReturn {
   public void tick(PromotionState.View view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
     if (term == transferTerm || !isPending(view, vip)) {
+      holderAnswers = false;
       return;
     }
-    // The last notice of a leader that crashed or is still paused does not say FOLLOWER.
     String holder = successors.vipHolder(own).orElse(null);
-    if (holder != null && members.state(holder) == NodeState.FOLLOWER) {
+    holderAnswers = holder != null;
+    // The last notice of a leader that crashed or is still paused has neither state.
+    NodeState state = holder == null ? null : members.state(holder);
+    if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
       log.info("{} holds the VIP and can serve. Handing leadership to it.", holder);
       transferTerm = term;
       transfer =
