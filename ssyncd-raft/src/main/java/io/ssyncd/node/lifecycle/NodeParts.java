@@ -344,7 +344,7 @@ public final class NodeParts {
                 clears::warning,
                 directory::warning,
                 this::halt),
-            Stream.concat(Stream.of(merge), audience.beside().stream()).toList());
+            () -> Stream.concat(Stream.of(merge), audience.beside().stream()));
     this.stallWatch = new StallWatch(this);
     this.ticks = new NodeTicks(this);
   }

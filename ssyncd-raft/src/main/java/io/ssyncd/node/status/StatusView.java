@@ -55,13 +55,13 @@ public final class StatusView {
   private final Supplier<NodeStatus.AddressStatus> address;
   private final Traffic traffic;
   private final List<Supplier<@Nullable Warning>> watches;
-  private final List<StatusPart> beside;
+  private final Supplier<Stream<StatusPart>> beside;
   private final Instant since = Instant.now();
 
   /**
    * @param address how this node and the address find together
    * @param watches what else may have a warning
-   * @param beside what works beside the node
+   * @param beside the current parts beside the node; the daemon adds some after the start
    */
   public StatusView(
       NodeConfig config,
@@ -77,7 +77,7 @@ public final class StatusView {
       Supplier<NodeStatus.AddressStatus> address,
       Traffic traffic,
       List<Supplier<@Nullable Warning>> watches,
-      List<StatusPart> beside) {
+      Supplier<Stream<StatusPart>> beside) {
     this.config = config;
     this.raft = raft;
     this.table = table;
@@ -171,7 +171,7 @@ public final class StatusView {
           new NodeStatus.QueueStatus(
               "table " + kind.word(), table.count(kind), limits.most(kind), limits.dropped(kind)));
     }
-    beside.forEach(part -> all.addAll(part.queues()));
+    beside.get().forEach(part -> all.addAll(part.queues()));
     return all;
   }
 
@@ -229,7 +229,7 @@ public final class StatusView {
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
         .forEach(warnings::add);
-    beside.forEach(part -> warnings.addAll(part.warnings()));
+    beside.get().forEach(part -> warnings.addAll(part.warnings()));
     return warnings.stream().map(each -> Subjects.withDefaults(each, config.name())).toList();
   }
 
