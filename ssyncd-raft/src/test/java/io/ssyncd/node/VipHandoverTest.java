@@ -76,6 +76,11 @@ class VipHandoverTest {
     awaitTrack("a", "50");
     assertThat(stopped).isNotDone();
 
+    // A moment without a leader, as in every real transfer, must not end the wait.
+    cluster.log.depose();
+    await().during(Duration.ofMillis(300)).until(() -> !stopped.isDone());
+    cluster.log.elect(successor);
+
     writes.countDown();
     awaitTrack(successor, "100");
     moveVip("a", successor);

@@ -4,6 +4,8 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -74,8 +76,9 @@ public final class NodeEnd {
     // Leadership is here after the transfer if that failed, or if the successor handed it back.
     BooleanSupplier failed =
         () -> (transfer.isDone() && leads()) || parts.successors.best().isEmpty();
-    boolean ended = poll(() -> !parts.track.isHoldingVip() || failed.getAsBoolean(), HAND_OVER);
-    if (!ended || parts.track.isHoldingVip()) {
+    Duration timeout = Collections.min(List.of(HAND_OVER, parts.track.holdLimit()));
+    boolean ended = poll(() -> !parts.track.claimsVip() || failed.getAsBoolean(), timeout);
+    if (!ended || parts.track.claimsVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!poll(() -> parts.merge.queues().stream().allMatch(q -> q.depth() == 0), LEAVE)) {
       log.warn("Some sessions that were created during the handover have not reached the leader.");

@@ -232,6 +232,19 @@ public final class TrackUpdater {
   }
 
   /**
+   * Returns whether the VIP is here and the track value keeps it here. Unlike {@link
+   * #isHoldingVip}, this stays true during the election, when the value has another reason.
+   */
+  public boolean claimsVip() {
+    return told.value() >= TrackFile.DEGRADED && traffic.vip().here();
+  }
+
+  /** Returns the longest time for which this member keeps the VIP for the next leader. */
+  public Duration holdLimit() {
+    return hold.limit();
+  }
+
+  /**
    * Caps the track value while the node's thread is stuck and cannot update it. The cap is not
    * FAULT, so the VIP stays if no other member can take it. Call it on the watch thread.
    */

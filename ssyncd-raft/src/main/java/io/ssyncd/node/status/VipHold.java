@@ -36,6 +36,10 @@ final class VipHold {
     this.limit = deadline.plus(PREEMPTION);
   }
 
+  Duration limit() {
+    return limit;
+  }
+
   /** Records that this member claims the VIP in its own right, so a hold may follow. */
   void serving() {
     served = true;
