@@ -107,11 +107,12 @@ class PartitionTest {
     clients.leave(leader);
     leader.pound("f1").traffic("alone-", SOME);
     Member heir = awaitHeir();
+    assertThat(acknowledged.count("alone-")).isZero();
 
     network.join(leader);
 
+    cluster.awaitThat("its sessions are merged", () -> acknowledged.count("alone-") == SOME);
     assertThat(Healed.check(cluster, acknowledged, clients)).isSameAs(heir);
-    assertThat(acknowledged.count("alone-")).isZero();
   }
 
   @Test
