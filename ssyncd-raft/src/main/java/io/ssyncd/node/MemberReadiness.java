@@ -19,7 +19,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   /** Whether keepalived would give the VIP to the member. */
   public static final String VIP = "vip";
 
-  /** Present while the daemon cannot tell its readiness, because it is starting or is stuck. */
+  /** Present while the daemon cannot tell its readiness, because it is starting, late or stuck. */
   public static final String DAEMON = "daemon";
 
   /** Present while an operator has taken the member out of service. */

@@ -69,7 +69,7 @@ public record Readiness(
   }
 
   /** Reports a proxy that serves but sends no events; see {@link Impact#NOT_REPLICATED}. */
-  public static Readiness mute(String reason) {
+  public static Readiness notReplicating(String reason) {
     return new Readiness(Impact.NOT_REPLICATED, reason, 0, Duration.ZERO, false);
   }
 

@@ -12,6 +12,7 @@ import io.ssyncd.node.Readiness.Impact;
 import io.ssyncd.node.TransferCheck.Verdict;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -228,9 +229,45 @@ class ClusterReadinessTest {
     awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.OUTAGE);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
 
-    cluster.f1("c").readiness = NO_RULES;
-    cluster.f1("c").unreachable = true;
-    awaitOnAll("c", FARM, NO_RULES::equals);
+    for (String name : List.of("a", "c")) {
+      cluster.f1(name).unreachable = true;
+      cluster.f1(name).readiness = NO_RULES;
+      awaitOnAll(name, FARM, NO_RULES::equals);
+    }
+    cluster.f1("c").unreachable = false;
+    cluster.lead("c");
+    awaitOnAll("a", FARM, NO_RULES::equals);
+  }
+
+  @Test
+  void aProxyThatRanOnAStandbyBeforeARestartIsExpectedThere() throws Exception {
+    cluster.tracks = false;
+    start();
+    cluster.stop("b");
+    Files.writeString(directory.resolve("b/proxies-run-on-standby"), "");
+    ScriptedEndpoint failed = cluster.hosts.get("b").prepare(F1);
+    failed.unreachable = true;
+    failed.readiness = NO_RULES;
+    cluster.start("b");
+
+    awaitOnAll("b", FARM, NO_RULES::equals);
+  }
+
+  @Test
+  void leadershipGoesToAMemberThatHasTheClientsIfTheyDoNotFollow() throws Exception {
+    cluster.tracks = false;
+    start();
+    cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
+    awaitOnAll("b", "recent", NO_RULES::equals);
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> {
+              cluster.f1("b").see(session("client", 1));
+              return cluster.node("b").checkTransfer("b").verdict() == Verdict.PROCEED;
+            });
   }
 
   @Test

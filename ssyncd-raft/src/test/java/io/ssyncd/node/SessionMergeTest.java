@@ -172,8 +172,27 @@ class SessionMergeTest {
   }
 
   @Test
+  void theClusterIsNotReadyWhileMergedSessionsAreUnwritten() throws Exception {
+    startLedByA();
+    CountDownLatch stalled = new CountDownLatch(1);
+    cluster.f1("a").gate = stalled;
+    cluster.f1("b").see(session("k", 1_000));
+    until(() -> isMerging("c"));
+
+    stalled.countDown();
+    until(() -> !isMerging("c"));
+    assertThat(cluster.f1("a").process).hasSize(1);
+  }
+
+  private boolean isMerging(String observer) {
+    return cluster.node(observer).status().members().stream()
+        .anyMatch(member -> member.readiness().get(MemberReadiness.CLUSTER).backlog() == 1);
+  }
+
+  @Test
   void aClearOrPurgeDuringASplitIsNotUndone() throws Exception {
     startLedByA();
+    until(cluster.node("a")::clearsAreReady);
     cluster.f1("a").see(session("purged", 1_000));
     cluster.awaitCounts(1);
     cluster.log.cut("b");

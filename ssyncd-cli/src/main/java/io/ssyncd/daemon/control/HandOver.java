@@ -81,7 +81,7 @@ final class HandOver {
       check = node.checkTransfer(member);
     }
     overruled = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
-    reply.step("handing leadership on");
+    reply.step("transferring leadership");
     Wish.transferred(node.transfer(check.target()), delay, reply);
   }
 

@@ -38,6 +38,7 @@ import org.slf4j.LoggerFactory;
  * log/      the log's own
  * pound/    what Pounds have read
  * out-of-service  there while an operator has taken this node out of service
+ * proxies-run-on-standby  present once a proxy has run while this node was a standby
  * </pre>
  */
 public final class DataDirectory implements AutoCloseable {

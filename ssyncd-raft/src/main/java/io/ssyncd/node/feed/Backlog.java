@@ -25,7 +25,7 @@ final class Backlog {
   private static final int OBVIOUS_FACTOR = 2;
 
   /** A smaller excess must last this long, because one slow write is not worth an alarm. */
-  private static final Duration PATIENCE = Duration.ofSeconds(2);
+  private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
   private long recordNanos;
 
@@ -124,10 +124,10 @@ final class Backlog {
     }
     long since = excessSinceNanos == null ? nowNanos : excessSinceNanos;
     if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(OBVIOUS_FACTOR)) > 0) {
-      since = nowNanos - PATIENCE.toNanos();
+      since = nowNanos - GRACE_PERIOD.toNanos();
     }
     excessSinceNanos = since;
-    return nowNanos - since >= PATIENCE.toNanos()
+    return nowNanos - since >= GRACE_PERIOD.toNanos()
         ? Readiness.catchingUp("it is behind the replicated table", records, estimate)
         : Readiness.READY;
   }

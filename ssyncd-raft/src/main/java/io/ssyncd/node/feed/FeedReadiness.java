@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FeedReadiness {
 
-  /** A proxy that still runs this long after a demotion is not one that stops on demotion. */
-  private static final Duration DEMOTION_GRACE = Duration.ofSeconds(10);
+  /** A proxy that runs this long on a standby without clients is not one that starts on demand. */
+  private static final Duration STANDBY_PROOF = Duration.ofSeconds(10);
 
   /** A proxy counts as being in use for this long after a client's last change. */
   private static final Duration RECENT_TRAFFIC = Duration.ofSeconds(2);
@@ -24,13 +24,17 @@ public final class FeedReadiness {
   private final LocalFeed local;
   private long traffic;
   private volatile @Nullable Long trafficNanos;
-  private @Nullable Long ledNanos;
+  private @Nullable Long idleSinceNanos;
   private boolean everConnected;
 
-  /** Whether the proxy ran while this member followed, or failed while it led. */
-  private boolean expectedOnStandby;
+  /** Whether the proxy has run on this standby for {@link #STANDBY_PROOF} since the feed opened. */
+  private boolean ranOnStandby;
 
-  private boolean connectedAsLeader;
+  /** Whether the proxy is absent and did not end after a demotion, as one does that is stopped. */
+  private boolean failed;
+
+  private boolean wasConnected;
+  private boolean ledWhileConnected;
   private boolean writtenAsLeader;
 
   /**
@@ -48,7 +52,9 @@ public final class FeedReadiness {
       boolean configured,
       boolean writtenOnPromotion,
       boolean keptCurrent,
-      boolean vipFollowsLeader) {}
+      boolean vipFollowsLeader,
+      boolean holdsVip,
+      StandbyProxyMarker marker) {}
 
   FeedReadiness(LocalFeed local) {
     this.local = local;
@@ -67,7 +73,7 @@ public final class FeedReadiness {
       return setup.configured() ? refused : refused.asDeliberate();
     }
     boolean connected = local.isConnected();
-    observe(setup.leads(), connected, nowNanos);
+    observe(setup, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = deliberateAbsence(setup);
       if (absent != null) {
@@ -100,23 +106,26 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void observe(boolean leads, boolean connected, long nowNanos) {
+  private void observe(Setup setup, boolean connected, long nowNanos) {
     long seen = local.traffic();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
     }
     everConnected |= connected;
-    if (leads) {
-      ledNanos = nowNanos;
-      expectedOnStandby |= connectedAsLeader && !connected;
-      connectedAsLeader |= connected;
-      writtenAsLeader |= local.ingesting();
-    } else {
-      connectedAsLeader = false;
-      writtenAsLeader = false;
-      expectedOnStandby |=
-          connected && (ledNanos == null || nowNanos - ledNanos >= DEMOTION_GRACE.toNanos());
+    failed = !connected && (failed || (wasConnected && (setup.leads() || !ledWhileConnected)));
+    ledWhileConnected = connected && (ledWhileConnected || setup.leads());
+    wasConnected = connected;
+    writtenAsLeader = setup.leads() && (writtenAsLeader || local.ingesting());
+    if (!connected || setup.leads() || setup.holdsVip() || !local.feed().kind().isProxy()) {
+      idleSinceNanos = null;
+    } else if (idleSinceNanos == null) {
+      idleSinceNanos = nowNanos;
+    } else if (nowNanos - idleSinceNanos >= STANDBY_PROOF.toNanos()) {
+      ranOnStandby = true;
+      if (!setup.vipFollowsLeader()) {
+        setup.marker().set();
+      }
     }
   }
 
@@ -129,8 +138,12 @@ public final class FeedReadiness {
     if (!setup.configured() && !everConnected) {
       return Readiness.unavailable("this host does not have the farm").asDeliberate();
     }
-    boolean startsOnPromotion =
-        !setup.leads() && !expectedOnStandby && (!setup.vipFollowsLeader() || !setup.keptCurrent());
+    boolean expected =
+        setup.leads()
+            || failed
+            || ranOnStandby
+            || (setup.keptCurrent() && (setup.vipFollowsLeader() || setup.marker().isSet()));
+    boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.isAway()
         ? Readiness.unavailable(
                 "its proxy does not run on this standby, so a failover waits until it is started"
@@ -142,7 +155,7 @@ public final class FeedReadiness {
   /** Judges a proxy whose endpoint predates {@link io.ssyncd.node.Endpoint#readiness}. */
   private Readiness releasedProxyRules() {
     if (local.isDeaf()) {
-      return Readiness.mute("its proxy reports no sessions");
+      return Readiness.notReplicating("its proxy reports no sessions");
     }
     if (local.isAway()) {
       return Readiness.unavailable("its proxy is not reachable");

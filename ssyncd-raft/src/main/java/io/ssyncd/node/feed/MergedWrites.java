@@ -40,6 +40,7 @@ final class MergedWrites {
   private final BooleanSupplier filled;
 
   private Set<SessionKey> pending = new HashSet<>();
+  private int writing;
   private boolean busy;
   private boolean failing;
 
@@ -60,6 +61,7 @@ final class MergedWrites {
     this.loop = loop;
     this.retry = retry;
     this.filled = filled;
+    local.standby().countUnwrittenMerges(() -> leaderTerm.isOver() ? 0 : pending.size() + writing);
   }
 
   /** Whether the leader must refuse further merges until the sink has caught up. */
@@ -84,6 +86,7 @@ final class MergedWrites {
     }
     busy = true;
     Set<SessionKey> keys = pending;
+    writing = keys.size();
     pending = new HashSet<>();
     var unused =
         local
@@ -114,6 +117,7 @@ final class MergedWrites {
   }
 
   private void ended(Set<SessionKey> keys, @Nullable Duration took, @Nullable Throwable error) {
+    writing = 0;
     if (took == null) {
       pending.addAll(keys);
     } else {

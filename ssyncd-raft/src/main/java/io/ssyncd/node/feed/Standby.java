@@ -2,11 +2,13 @@ package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.SessionRecord;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +33,9 @@ public final class Standby {
     /** False if the last records were discarded for lack of the VIP, or refused by the leader. */
     boolean isForwarding();
 
+    /** Returns the number of records that the leader has not acknowledged. */
+    int unacknowledged();
+
     List<Figure> figures();
   }
 
@@ -43,6 +48,8 @@ public final class Standby {
   private final LocalFeed local;
   private volatile @Nullable Queue queue;
   private Mode mode = Mode.STOPPED;
+  private LongSupplier unwrittenMerges = () -> 0;
+  private long lastDrainedNanos = System.nanoTime();
 
   /** Since when the source has run without a break, in either mode; by the clock of its records. */
   private long sinceMs;
@@ -75,6 +82,24 @@ public final class Standby {
       mode = Mode.STOPPED;
       local.tell(end -> end.source().stop());
     }
+  }
+
+  /** Sets the count of merged records that the leader of this term has yet to write. */
+  void countUnwrittenMerges(LongSupplier count) {
+    unwrittenMerges = count;
+  }
+
+  /**
+   * Returns how many records are waiting to be forwarded or, on the leader, to be written. It is 0
+   * if there were none at some call within the last {@link Readiness#MAX_DELAY}.
+   */
+  public long overdue(long nowNanos) {
+    Queue to = queue;
+    long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledged());
+    if (records == 0) {
+      lastDrainedNanos = nowNanos;
+    }
+    return nowNanos - lastDrainedNanos > Readiness.MAX_DELAY.toNanos() ? records : 0;
   }
 
   void ingestStarted() {

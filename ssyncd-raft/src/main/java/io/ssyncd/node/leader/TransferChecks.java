@@ -47,7 +47,10 @@ public record TransferChecks(
     }
     MemberReadiness its = readiness(target.get());
     MemberReadiness leaders = readiness(leader.get());
-    if (Ranking.isWorseTarget(its, leaders)) {
+    boolean clientsAreThere =
+        target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
+    // If clients do not follow the leader, leadership has to go where they are.
+    if (Ranking.isWorseTarget(its, leaders) && (vipFollowsLeader || !clientsAreThere)) {
       return new TransferCheck(
           name,
           Verdict.REFUSE,
@@ -59,10 +62,7 @@ public record TransferChecks(
               + ")");
     }
     // Waiting helps neither clients that are already on the target nor those of a broken leader.
-    boolean urgent =
-        target.get().holdsVip()
-            || (self.equals(name) && hasClients.getAsBoolean())
-            || Ranking.servesMore(its, leaders);
+    boolean urgent = clientsAreThere || Ranking.servesMore(its, leaders);
     boolean catchingUp =
         its.problems().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
@@ -71,16 +71,27 @@ public record TransferChecks(
         : new TransferCheck(name, Verdict.PROCEED, "");
   }
 
-  /** If the handover moves clients, an absent proxy is an outage even where it is deliberate. */
+  /**
+   * If the handover moves clients, an absent proxy is an outage even where it is deliberate.
+   * Otherwise a 1.0.0 member's absent proxy may be one that starts on promotion.
+   */
   private MemberReadiness readiness(Known known) {
     MemberReadiness readiness =
-        known.name().equals(self) ? own.get() : known.readiness().without(MemberReadiness.CLUSTER);
+        members
+            .readiness(own.get())
+            .getOrDefault(known.name(), known.readiness())
+            .without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
     subjects.replaceAll(
-        (subject, its) ->
-            vipFollowsLeader && its.impact() == Readiness.Impact.OUTAGE
-                ? Readiness.unavailable(its.reason())
-                : its);
+        (subject, its) -> {
+          if (its.impact() != Readiness.Impact.OUTAGE) {
+            return its;
+          }
+          if (vipFollowsLeader) {
+            return Readiness.unavailable(its.reason());
+          }
+          return readiness.reported() ? its : its.asDeliberate();
+        });
     return MemberReadiness.of(subjects);
   }
 }

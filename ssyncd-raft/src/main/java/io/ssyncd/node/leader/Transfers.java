@@ -7,6 +7,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.NodeLoop;
@@ -112,6 +113,12 @@ public final class Transfers {
    */
   public @Nullable String better() {
     return better;
+  }
+
+  /** Returns whether a handover to a better member is running or can start within a second. */
+  public boolean isYielding() {
+    return better != null
+        && (handingOn || notBefore - System.nanoTime() <= Readiness.MAX_DELAY.toNanos());
   }
 
   /** To that member, or to the best one. From any thread. */
@@ -224,7 +231,7 @@ public final class Transfers {
     if (successor != null && !handingOn && now - notBefore >= 0) {
       log.warn(
           "This leader is not ready ({}). {} is better prepared.", readiness.describe(), successor);
-      handOn(successor, policy.handoverStarted());
+      handOn(successor, policy.handoverStarted(), askPause.next());
     }
   }
 

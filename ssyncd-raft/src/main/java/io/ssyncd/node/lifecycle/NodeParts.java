@@ -32,6 +32,7 @@ import io.ssyncd.node.feed.FollowerTraffic;
 import io.ssyncd.node.feed.FollowerWrites;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.StandbyProxyMarker;
 import io.ssyncd.node.feed.UnwrittenRecords;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.TableLimits;
@@ -250,7 +251,8 @@ public final class NodeParts {
                 traffic::vip,
                 this::vipReadiness,
                 outOfService::is,
-                clears::isReady));
+                clears::isReady,
+                new StandbyProxyMarker(config.dataDirectory(), threads.keep()::execute)));
     this.transferChecks =
         new TransferChecks(
             config.name(),

@@ -3,6 +3,7 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.readiness.Ranking;
 import io.ssyncd.node.vip.HeartbeatFile;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -101,16 +102,14 @@ final class StallWatch {
     boolean leads = stalled && parts.raft.status().role() == Role.LEADER;
     parts.track.stalled(stalled && !leads);
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
-      parts
-          .successors
-          .bestWhere(StallWatch::canServe, parts.raft.status())
-          .ifPresent(this::handOver);
+      parts.successors.bestWhere(this::canServe, parts.raft.status()).ifPresent(this::handOver);
     }
   }
 
-  private static boolean canServe(MemberReadiness member) {
-    return member.without(MemberReadiness.CLUSTER).problems().values().stream()
-        .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
+  /** A stuck leader serves no farm for long, so a member that serves any farm is better. */
+  private boolean canServe(MemberReadiness member) {
+    Readiness stuck = Readiness.unavailable("its main loop is not running");
+    return Ranking.servesMore(member, parts.readiness.own().with(MemberReadiness.DAEMON, stuck));
   }
 
   private void handOver(String successor) {

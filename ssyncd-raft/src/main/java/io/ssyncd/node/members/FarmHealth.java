@@ -92,7 +92,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   private static Readiness ofFarm(Problem problem) {
     return switch (problem) {
       case AWAY -> Readiness.unavailable("its proxy is not reachable");
-      case DEAF -> Readiness.mute("its proxy reports no sessions");
+      case DEAF -> Readiness.notReplicating("its proxy reports no sessions");
       case UNPREPARED -> Readiness.notReady("its proxy would refuse sessions");
     };
   }

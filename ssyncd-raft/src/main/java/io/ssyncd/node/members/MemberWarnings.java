@@ -66,8 +66,8 @@ record MemberWarnings(
                     + member.name()
                     + " is "
                     + Math.round(offset)
-                    + " ms ahead of this host's; ages of kernel tables' entries are corrected by"
-                    + " such a difference, times of sessions are not",
+                    + " ms ahead of this host's. The times of records are corrected by this"
+                    + " estimate.",
                 WarningField.MEMBER.is(member.name())));
       }
     }
@@ -166,7 +166,7 @@ record MemberWarnings(
             WarningCatalogue.VIP_TWICE.with(
                 "the address is on more than one host, "
                     + String.join(" and ", holders)
-                    + ": sessions are collected on the leader alone"));
+                    + ". Clients may reach either host."));
   }
 
   private List<Warning> configurations() {

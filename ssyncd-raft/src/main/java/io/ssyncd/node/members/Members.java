@@ -151,7 +151,7 @@ public final class Members {
     Map<String, MemberReadiness> readiness = new TreeMap<>();
     for (Known known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
-        MemberReadiness its = known.name().equals(self) ? own : known.readiness();
+        MemberReadiness its = known.name().equals(self) ? own : withLag(known);
         // A member that is down has its own warning, so the others need not repeat that.
         boolean repeats =
             !allReachable && its.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
@@ -159,6 +159,23 @@ public final class Members {
       }
     }
     return readiness;
+  }
+
+  /** A member cannot know that entries reach it late, so the observer adds that. */
+  private MemberReadiness withLag(Known known) {
+    MemberReadiness its = known.readiness();
+    Notice notice = known.notice();
+    if (notice == null || !its.reported() || known.member().witness()) {
+      return its;
+    }
+    long lagMs = lagMs(notice.appliedIndex(), noticeAge);
+    if (lagMs <= Readiness.MAX_DELAY.toMillis()) {
+      return its;
+    }
+    Readiness late =
+        Readiness.catchingUp(
+            "it applies the log " + lagMs + " ms late", 0, Duration.ofMillis(lagMs));
+    return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worse(late));
   }
 
   /** Returns whether another member is ready for a subject, or is catching up on it. */

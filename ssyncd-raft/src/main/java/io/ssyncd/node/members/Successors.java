@@ -45,7 +45,7 @@ public final class Successors {
   }
 
   private Comparator<Known> byMerit() {
-    Comparator<Known> readiness = Comparator.comparing(Known::readiness, Ranking.MERIT);
+    Comparator<Known> readiness = Comparator.comparing(Known::readiness, Ranking.SUCCESSOR_ORDER);
     Comparator<Known> vip = Comparator.comparing(Known::holdsVip);
     return Comparator.comparing((Known known) -> !known.readiness().isOutOfService())
         .thenComparing(known -> !members.ledRecently(known.name()))

@@ -143,6 +143,11 @@ final class FeedQueue implements Standby.Queue {
   }
 
   @Override
+  public int unacknowledged() {
+    return pending.size();
+  }
+
+  @Override
   public List<Figure> figures() {
     return List.of(
         Figure.counter(

@@ -28,6 +28,9 @@ public final class HandoverPolicy {
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
+  /** After following for this long, a member forgets its futile handovers. */
+  private static final Duration FORGET = Duration.ofMinutes(10);
+
   private final long holdDownNanos;
   private final boolean clientsFollow;
   private final Backoff pause;
@@ -46,7 +49,7 @@ public final class HandoverPolicy {
 
   private boolean leads;
   private long roleNanos;
-  private long problemNanos;
+  private long handoverNanos;
   private long nowNanos;
 
   private record Problem(int level, long sinceNanos) {}
@@ -69,7 +72,7 @@ public final class HandoverPolicy {
     this.clientsFollow = clientsFollow;
     this.pause = new Backoff(firstPause, STABLE);
     this.roleNanos = nowNanos;
-    this.problemNanos = nowNanos;
+    this.handoverNanos = nowNanos;
     this.nowNanos = nowNanos;
   }
 
@@ -89,10 +92,11 @@ public final class HandoverPolicy {
                 subject,
                 new Problem(Ranking.level(its), now),
                 (before, next) -> before.level() == next.level() ? before : next));
-    if (!problems.isEmpty()) {
-      problemNanos = now;
-    } else if (now - problemNanos >= STABLE.toNanos()) {
+    if (now - handoverNanos >= 2 * STABLE.toNanos()) {
       pause.reset();
+    }
+    if (!leads && now - roleNanos >= FORGET.toNanos()) {
+      futile.clear();
     }
     if (leads && now - roleNanos >= STABLE.toNanos()) {
       atHandover.clear();
@@ -173,6 +177,7 @@ public final class HandoverPolicy {
 
   /** Records that a handover starts, and returns the pause before the next one. */
   public Duration handoverStarted() {
+    handoverNanos = nowNanos;
     atHandover.putAll(problems);
     return pause.next();
   }

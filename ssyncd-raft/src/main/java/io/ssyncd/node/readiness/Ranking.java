@@ -15,12 +15,19 @@ public final class Ranking {
   static final int LOSS = 2;
   static final int OUTAGE = 3;
 
+  /** An outage of one of {@link #WHOLE_HOST}, which affects all farms at once. */
+  private static final int TOTAL_OUTAGE = 4;
+
+  private static final Set<String> WHOLE_HOST =
+      Set.of(MemberReadiness.VIP, MemberReadiness.DAEMON, MemberReadiness.MAINTENANCE);
+
   /**
    * A total order in which the better successor is greater. It extends {@link #isBetter}: it counts
    * outages, then losses, then backlogs, and breaks ties by deliberate costs and estimated time.
    */
-  public static final Comparator<MemberReadiness> MERIT =
-      Comparator.<MemberReadiness>comparingInt(member -> problems(member, OUTAGE).size())
+  public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
+      Comparator.<MemberReadiness>comparingInt(member -> problems(member, TOTAL_OUTAGE).size())
+          .thenComparingInt(member -> problems(member, OUTAGE).size())
           .thenComparingInt(member -> problems(member, LOSS).size())
           .thenComparingInt(member -> problems(member, DELAY).size())
           // A proxy that refuses old sessions still replicates new ones, and a mute one does not.
@@ -56,7 +63,7 @@ public final class Ranking {
   }
 
   private static boolean isBetter(MemberReadiness member, MemberReadiness other, int lowest) {
-    for (int level = OUTAGE; level >= lowest; level--) {
+    for (int level = TOTAL_OUTAGE; level >= lowest; level--) {
       Set<String> its = problems(member, level);
       Set<String> others = problems(other, level);
       if (!its.equals(others)) {
@@ -71,7 +78,7 @@ public final class Ranking {
    * leader does not have, without removing a more severe one.
    */
   public static boolean isWorseTarget(MemberReadiness target, MemberReadiness leader) {
-    for (int level = OUTAGE; level >= LOSS; level--) {
+    for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
       Set<String> targets = problems(target, level);
       Set<String> leaders = problems(leader, level);
       if (!targets.equals(leaders)) {
@@ -95,7 +102,12 @@ public final class Ranking {
   }
 
   private static Set<String> problems(MemberReadiness member, int leastLevel) {
-    return select(member, its -> its.isProblem() && level(its) >= leastLevel);
+    Set<String> subjects =
+        select(member, its -> its.isProblem() && level(its) >= Math.min(leastLevel, OUTAGE));
+    if (leastLevel == TOTAL_OUTAGE) {
+      subjects.retainAll(WHOLE_HOST);
+    }
+    return subjects;
   }
 
   private static Set<String> select(MemberReadiness member, Predicate<Readiness> which) {

@@ -8,6 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.feed.FeedReadiness;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.StandbyProxyMarker;
 import io.ssyncd.node.feed.UnwrittenRecords;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.PromotionState;
@@ -61,7 +62,8 @@ public final class ReadinessMonitor {
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
       BooleanSupplier outOfService,
-      BooleanSupplier caughtUp) {}
+      BooleanSupplier caughtUp,
+      StandbyProxyMarker marker) {}
 
   public ReadinessMonitor(NodeConfig config, Inputs inputs) {
     this.config = config;
@@ -115,7 +117,9 @@ public final class ReadinessMonitor {
     }
     MemberReadiness own = MemberReadiness.of(subjects);
     addUnlessReady(
-        subjects, MemberReadiness.CLUSTER, links().worse(leads ? ingest() : Readiness.READY));
+        subjects,
+        MemberReadiness.CLUSTER,
+        links().worse(leads ? ingest() : Readiness.READY).worse(merges(now)));
     result = new Result(own, MemberReadiness.of(subjects), now);
   }
 
@@ -137,7 +141,9 @@ public final class ReadinessMonitor {
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
               materialise.keeps(feed),
-              config.promotion().drawsAddress());
+              config.promotion().drawsAddress(),
+              inputs.vip().get().holds(),
+              inputs.marker());
       subjects.put(
           Subjects.of(feed),
           local.readiness().evaluate(setup, inputs.table(), local.records(counts), nowNanos));
@@ -157,17 +163,37 @@ public final class ReadinessMonitor {
         : Readiness.unavailable("it cannot reach " + String.join(", ", unreachable));
   }
 
+  /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */
+  private Readiness merges(long nowNanos) {
+    // A 1.0.0 leader accepts no forwarded sessions, and that release did not report them.
+    boolean leaderMerges =
+        inputs
+            .members()
+            .find(inputs.raft().status().leader())
+            .filter(leader -> leader.readiness().reported())
+            .isPresent();
+    long records = 0;
+    for (LocalFeed local : inputs.feeds().all()) {
+      records += local.standby().overdue(nowNanos);
+    }
+    return records == 0 || !leaderMerges
+        ? Readiness.READY
+        : Readiness.catchingUp(
+            "sessions that were created on a standby are being merged", records, Duration.ZERO);
+  }
+
   /** Reports a leader whose new sessions do not reach the standbys. */
   private Readiness ingest() {
     if (config.witness()) {
-      return Readiness.mute("it is a witness and leads");
+      return Readiness.notReplicating("it is a witness and leads");
     }
     if (!inputs.vip().get().here()) {
-      return Readiness.mute("it leads, but it does not hold the VIP");
+      return Readiness.notReplicating("it leads, but it does not hold the VIP");
     }
     for (Kind kind : Kind.values()) {
       if (inputs.limits().full(kind)) {
-        return Readiness.mute("the " + kind.word() + " table is full, so new records are dropped");
+        return Readiness.notReplicating(
+            "the " + kind.word() + " table is full, so new records are dropped");
       }
     }
     return Readiness.READY;

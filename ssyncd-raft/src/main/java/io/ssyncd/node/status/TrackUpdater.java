@@ -159,7 +159,7 @@ public final class TrackUpdater {
         policy.value(
             view, raft.status(), uncommitted.getAsBoolean(), members.anyServedAlone(), nanos);
     MemberReadiness own = readiness.get();
-    boolean yielding = transfers.better() != null && !traffic.vip().holds();
+    boolean yielding = transfers.isYielding() && !traffic.vip().holds();
     now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
     now = policy.empty(now, whoMayServe(), view, nanos);
     if (now.value() == TrackFile.READY) {

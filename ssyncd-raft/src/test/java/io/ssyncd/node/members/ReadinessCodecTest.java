@@ -17,7 +17,7 @@ class ReadinessCodecTest {
           Map.of(
               "http ready", Readiness.READY,
               "http filling", Readiness.catchingUp("filling", 24_000, Duration.ofMillis(4_800)),
-              "http deaf", Readiness.mute("deaf"),
+              "http deaf", Readiness.notReplicating("deaf"),
               "http refusing", Readiness.notReady("geändert"),
               "http absent", Readiness.unavailable("not started").asDeliberate(),
               "nft", Readiness.unavailable("no map"),

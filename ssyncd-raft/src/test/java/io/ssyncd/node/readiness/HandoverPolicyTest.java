@@ -156,7 +156,7 @@ class HandoverPolicyTest {
             IntStream.range(0, policies.size())
                 .filter(i -> i != leader && !ledRecently(i) && policy.isDueTo(following.get(i)))
                 .boxed()
-                .max((a, b) -> Ranking.MERIT.compare(following.get(a), following.get(b)))
+                .max((a, b) -> Ranking.SUCCESSOR_ORDER.compare(following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
           notBefore[leader] = now + policy.handoverStarted().toNanos();

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class RankingTest {
   static final Readiness DEAD = Readiness.unavailable("dead");
-  static final Readiness DEAF = Readiness.mute("deaf");
+  static final Readiness DEAF = Readiness.notReplicating("deaf");
   static final Readiness REFUSING = Readiness.notReady("refusing");
   static final Readiness FILLING = Readiness.catchingUp("filling", 25_000, Duration.ofSeconds(5));
   static final List<Readiness> ALL =
@@ -31,7 +31,7 @@ class RankingTest {
       for (MemberReadiness b : members) {
         if (Ranking.isBetter(a, b)) {
           assertThat(Ranking.isBetter(b, a)).as("%s and %s", a, b).isFalse();
-          assertThat(Ranking.MERIT.compare(a, b)).as("%s and %s", a, b).isPositive();
+          assertThat(Ranking.SUCCESSOR_ORDER.compare(a, b)).as("%s and %s", a, b).isPositive();
           assertThat(Ranking.isWorseTarget(a, b)).as("%s and %s", a, b).isFalse();
           assertThat(members)
               .filteredOn(c -> Ranking.isBetter(b, c))
@@ -61,6 +61,16 @@ class RankingTest {
   }
 
   @Test
+  void aMemberWithADeadFarmIsBetterThanOneThatCannotHaveTheVip() {
+    MemberReadiness noFarm = member(DEAD, Readiness.READY);
+    MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
+
+    assertThat(Ranking.servesMore(noFarm, noVip)).isTrue();
+    assertThat(Ranking.isWorseTarget(noFarm, noVip)).isFalse();
+    assertThat(Ranking.SUCCESSOR_ORDER.compare(noFarm, noVip)).isPositive();
+  }
+
+  @Test
   void aDeafProxyAndOneThatRefusesSessionsAreEqual() {
     MemberReadiness deaf = member(DEAF, Readiness.READY);
     MemberReadiness refusing = member(REFUSING, Readiness.READY);
@@ -75,7 +85,7 @@ class RankingTest {
 
     assertThat(Ranking.isBetter(GOOD, planned)).isFalse();
     assertThat(Ranking.isWorseTarget(planned, GOOD)).isFalse();
-    assertThat(Ranking.MERIT.compare(GOOD, planned)).isPositive();
+    assertThat(Ranking.SUCCESSOR_ORDER.compare(GOOD, planned)).isPositive();
     assertThat(Ranking.isBetter(GOOD, GOOD.with(MemberReadiness.CLUSTER, DEAD))).isFalse();
   }
 }

@@ -86,7 +86,7 @@ public final class PoundMonitor {
       return Readiness.catchingUp("Pound's sessions are being read", 0, Duration.ZERO);
     }
     return dump.liveness() == Dump.Liveness.DEAF
-        ? Readiness.mute("Pound no longer reports its sessions (pound-deaf)")
+        ? Readiness.notReplicating("Pound no longer reports its sessions (pound-deaf)")
         : Readiness.READY;
   }
 

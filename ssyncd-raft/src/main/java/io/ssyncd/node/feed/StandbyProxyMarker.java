@@ -1,0 +1,57 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers across restarts that this host runs its proxies while it is a standby. Without it, a
+ * proxy that fails to start at boot would look like one that is started only on promotion.
+ */
+public final class StandbyProxyMarker {
+
+  private static final Logger log = LoggerFactory.getLogger(StandbyProxyMarker.class);
+
+  private final Path file;
+  private final Executor writer;
+  private volatile boolean set;
+
+  /**
+   * Reads the marker.
+   *
+   * @param writer writes the file, so that the node's thread does not wait for the disk
+   */
+  public StandbyProxyMarker(Path dataDirectory, Executor writer) {
+    this.file = dataDirectory.resolve("proxies-run-on-standby");
+    this.writer = writer;
+    this.set = Files.exists(file);
+  }
+
+  boolean isSet() {
+    return set;
+  }
+
+  /** Sets the marker. The node's thread calls this. */
+  void set() {
+    if (!set) {
+      set = true;
+      writer.execute(this::write);
+    }
+  }
+
+  private void write() {
+    try {
+      OwnFiles.write(file, "A proxy that does not run on this standby is a fault.\n");
+    } catch (IOException e) {
+      log.warn(
+          "{} could not be written. After a restart, the other members may not report a proxy"
+              + " that fails to start here: {}",
+          file,
+          e.toString());
+    }
+  }
+}
