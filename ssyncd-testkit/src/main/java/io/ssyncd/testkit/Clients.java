@@ -7,7 +7,7 @@ import java.util.Set;
 
 /**
  * Clients of one farm, steady and unknown before, at the Pounds of all members at once: each Pound
- * makes sessions, and which of them the cluster hears of is for its leader to say. Used by one
+ * makes sessions, and those of followers are merged unless {@code http.adopt = never}. Used by one
  * thread.
  */
 public final class Clients {

@@ -62,7 +62,8 @@ class MetricsPageTest {
   @Test
   void whatThePageNamesIsInTheProduct() throws IOException {
     StringBuilder sources = new StringBuilder();
-    for (String module : new String[] {"ssyncd-cli", "ssyncd-sources", "ssyncd-sinks"}) {
+    for (String module :
+        new String[] {"ssyncd-cli", "ssyncd-raft", "ssyncd-sources", "ssyncd-sinks"}) {
       try (Stream<Path> files = Files.walk(TOP.resolve(module).resolve("src/main/java"))) {
         for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
           sources.append(Files.readString(file));

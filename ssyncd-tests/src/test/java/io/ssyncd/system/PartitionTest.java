@@ -87,7 +87,7 @@ class PartitionTest {
         "clients of another leader acknowledged",
         () ->
             followers.stream()
-                .filter(one -> acknowledged.count(clients.at(one)) >= SOME)
+                .filter(one -> ingests(one) && acknowledged.count(clients.at(one)) >= SOME)
                 .findFirst());
   }
 

@@ -65,6 +65,7 @@ class SuspendedLeaderTest extends UnderLoad {
 
     assertThat(Healed.check(cluster, acknowledged, clients)).isIn(followers);
     assertThat(acknowledged.count(stale)).as("sessions ingested by a deposed leader").isZero();
-    assertThat(old.pound("f1").sessions()).isEqualTo(poundOfTheOld);
+    // As a follower it soon adds the next leader's sessions, but it changes none of its own.
+    assertThat(old.pound("f1").sessions()).containsAll(poundOfTheOld);
   }
 }

@@ -33,6 +33,8 @@ abstract class UnderLoad {
         ClusterSpec.in(dir)
             .defaultElectionTimeout()
             .line("cluster.durability = fsync")
+            // Clients come to every Pound. Without merging, an acknowledged one proves who leads.
+            .line("http.adopt = never")
             .environment("SSYNCD_JAVA_OPTS", "")
             .farm("f1", Farms.LASTING)
             .build();
