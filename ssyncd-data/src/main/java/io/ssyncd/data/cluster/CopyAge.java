@@ -4,6 +4,9 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.node.Readiness;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +18,14 @@ final class CopyAge {
   /** Allows for taking a snapshot, and for the pauses before, within and after a transfer. */
   static final Duration GRACE = Duration.ofSeconds(15);
 
+  private static final int MAX_GAPS = 8;
+
   private final Duration every;
+
+  /** The latest gaps between the commits of {@link #leader}, oldest first. */
+  private final Deque<Long> gapsNanos = new ArrayDeque<>();
+
+  private String leader = "";
 
   /** The leader commits its newest generation once per interval, even if nothing was written. */
   private @Nullable Generation confirmed;
@@ -45,6 +55,15 @@ final class CopyAge {
   Readiness judge(
       Catalogue catalogue, String self, long pulledBytes, boolean failing, long nowNanos) {
     Generation newest = catalogue.newest();
+    if (!catalogue.live().equals(leader)) {
+      leader = catalogue.live();
+      gapsNanos.clear();
+    } else if (!newest.equals(confirmed)) {
+      gapsNanos.addLast(nowNanos - confirmedNanos);
+      if (gapsNanos.size() > MAX_GAPS) {
+        gapsNanos.removeFirst();
+      }
+    }
     if (!newest.equals(confirmed) || catalogue.live().equals(self)) {
       confirmed = newest;
       confirmedNanos = nowNanos;
@@ -56,7 +75,7 @@ final class CopyAge {
     }
     if (!newest.isAfter(held)) {
       outdated = null;
-      return nowNanos - confirmedNanos > every.plus(GRACE).toNanos()
+      return nowNanos - confirmedNanos > interval().plus(GRACE).toNanos()
           ? Readiness.notReady(
               "its copy may be out of date, because " + catalogue.live() + " takes no snapshots")
           : Readiness.READY;
@@ -68,7 +87,7 @@ final class CopyAge {
       // A single missing generation may have been stamped by another leader's clock.
       tooOld =
           newest.name().number() - held.name().number() > 1
-              && newest.currentMs() - held.currentMs() > every.plus(GRACE).toMillis();
+              && newest.currentMs() - held.currentMs() > interval().plus(GRACE).toMillis();
     }
     if (pulledBytes != pulled) {
       pulled = pulledBytes;
@@ -79,6 +98,16 @@ final class CopyAge {
     return tooOld
         ? behind("its copy is older than data.every plus one transfer", failing || stalled)
         : Readiness.READY;
+  }
+
+  /**
+   * The leader's actual interval, which exceeds this member's setting if the leader's is longer or
+   * its snapshots are slow. The longest gap is ignored, because it may have been an outage.
+   */
+  private Duration interval() {
+    long usualNanos =
+        gapsNanos.stream().sorted(Comparator.reverseOrder()).skip(1).findFirst().orElse(0L);
+    return Duration.ofNanos(Math.max(every.toNanos(), usualNanos));
   }
 
   private static Readiness behind(String reason, boolean stuck) {

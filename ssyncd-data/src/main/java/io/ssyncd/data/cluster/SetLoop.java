@@ -136,7 +136,7 @@ final class SetLoop {
       return Readiness.unavailable("it failed to go live on this member");
     }
     if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
-      return Readiness.unavailable("a process blocks it (data-busy)");
+      return Readiness.unavailable("it is in use by another process (data-busy)");
     }
     return inspected
         ? copy
@@ -352,8 +352,12 @@ final class SetLoop {
     Term now = leading();
     try {
       if (now != null) {
+        long began = System.nanoTime();
         lead(now, false);
-        return cluster.config.every();
+        // Followers expect one commit per interval. A slow disk still gets a pause.
+        Duration every = cluster.config.every();
+        return Collections.max(
+            List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
       }
       Generation holds = follow(false);
       if (holds != null) {

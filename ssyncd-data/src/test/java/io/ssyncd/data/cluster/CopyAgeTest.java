@@ -84,4 +84,24 @@ class CopyAgeTest {
     completeTransfer();
     assertThat(at(1)).isEqualTo(READY);
   }
+
+  private void confirmAt(long... seconds) {
+    for (long second : seconds) {
+      catalogue = catalogue.with(generation(1, second));
+      assertThat(at(second)).isEqualTo(READY);
+    }
+  }
+
+  @Test
+  void aLeadersLongerIntervalIsLearned() {
+    confirmAt(0, 300, 600);
+    assertThat(at(899)).isEqualTo(READY);
+    assertThat(at(920)).isEqualTo(NOT_READY);
+  }
+
+  @Test
+  void oneOutageDoesNotExtendTheInterval() {
+    confirmAt(0, 60, 3600);
+    assertThat(at(3680)).isEqualTo(NOT_READY);
+  }
 }
