@@ -5,7 +5,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -31,6 +34,10 @@ public final class HostClock {
   private static final Duration APART = Duration.ofMillis(1);
 
   private static final int LOOKS = 5;
+
+  /** Beyond this number, the oldest step forward is added to the next one. */
+  private static final int MAX_STEPS = 16;
+
   private static final Logger log = LoggerFactory.getLogger(HostClock.class);
   private static final HostClock SYSTEM =
       new HostClock(System::currentTimeMillis, System::nanoTime);
@@ -39,8 +46,9 @@ public final class HostClock {
   private final LongSupplier nanos;
   private long difference;
   private long deviation;
-  private boolean leapt;
-  private long leaptAtMs;
+
+  /** The sizes of the steps forward, by monotonic time; all in milliseconds. */
+  private final NavigableMap<Long, Long> forwardSteps = new TreeMap<>();
 
   /** How far each other member's wall clock is ahead of this host's monotonic clock. */
   private List<Long> peers = List.of();
@@ -79,8 +87,7 @@ public final class HostClock {
     if (Math.abs(jump) >= LEAST_JUMP.toMillis()) {
       deviation += jump;
       if (jump > 0) {
-        leapt = true;
-        leaptAtMs = steady;
+        recordForwardStep(steady, jump);
       }
       log.warn(
           "this host's clock was set {} ms {}: times of sessions are off by that",
@@ -121,8 +128,15 @@ public final class HostClock {
     updateError();
     if (before - error >= LEAST_JUMP.toMillis()) {
       // Cluster time has stepped forward, although this host's clock has not.
-      leapt = true;
-      leaptAtMs = steadyMillis();
+      recordForwardStep(steadyMillis(), before - error);
+    }
+  }
+
+  private void recordForwardStep(long atMs, long sizeMs) {
+    forwardSteps.merge(atMs, sizeMs, Long::sum);
+    if (forwardSteps.size() > MAX_STEPS) {
+      long oldestMs = forwardSteps.pollFirstEntry().getValue();
+      forwardSteps.merge(forwardSteps.firstKey(), oldestMs, Long::sum);
     }
   }
 
@@ -172,8 +186,20 @@ public final class HostClock {
    * life is that long can be said to be over: it may have been used just before.
    */
   public synchronized boolean wasSetForwardWithin(long durationMs) {
+    return forwardStepsWithinMs(durationMs) > 0;
+  }
+
+  /** Returns the total size of the steps forward during that many milliseconds before now. */
+  public synchronized long forwardStepsWithinMs(long durationMs) {
     long unused = millis();
-    return leapt && steadyMillis() - leaptAtMs <= durationMs;
+    long nowMs = steadyMillis();
+    long totalMs = 0;
+    for (Map.Entry<Long, Long> step : forwardSteps.entrySet()) {
+      if (nowMs - step.getKey() <= durationMs) {
+        totalMs += step.getValue();
+      }
+    }
+    return totalMs;
   }
 
   /**

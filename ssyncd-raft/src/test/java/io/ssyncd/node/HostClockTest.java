@@ -113,4 +113,15 @@ class HostClockTest {
     clock.setPeerClocks(List.of(rightMs - 20, rightMs - 20));
     assertThat(clock.errorMillis()).isEqualTo(error).isEqualTo(HOUR);
   }
+
+  @Test
+  void stepsForwardAddUpEvenBeyondTheRememberedNumber() {
+    for (int i = 0; i < 40; i++) {
+      setMs += 3_000;
+      passes(1_000);
+      assertThat(clock.forwardStepsWithinMs(0)).isEqualTo(3_000);
+    }
+    assertThat(clock.forwardStepsWithinMs(1_000)).isEqualTo(6_000);
+    assertThat(clock.forwardStepsWithinMs(HOUR)).isEqualTo(120_000);
+  }
 }

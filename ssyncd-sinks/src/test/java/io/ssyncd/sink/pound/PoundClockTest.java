@@ -109,6 +109,21 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
+  void setForward_aStepTooSmallToExpireASessionDoesNotDiscardItsDeletion() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = startedInACluster();
+    pound.request(0, 0, key("a"));
+    pound.request(0, 0, key("b"));
+    tableEquals(pound);
+    passes(10);
+    isSet(endpoint, 2);
+    pound.delete(0, 0, key("a"));
+    within().until(() -> source(endpoint).counters().held() == 1);
+    passes(60);
+    tableEquals(pound);
+  }
+
+  @Test
   void setBack_sessionsInUseDoNotAgeForTheOthers() throws Exception {
     PoundStandIn pound = pound();
     PoundEndpoint endpoint = startedWithItsClock();

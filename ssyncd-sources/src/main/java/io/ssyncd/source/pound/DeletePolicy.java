@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
  * this balancer that cannot reach the backends. Not thread-safe.
  */
 final class DeletePolicy {
+  /** Pound's timestamps and the clock's error are in whole seconds. */
+  private static final long ROUNDING_MS = 1_000;
+
   private final PoundLink link;
   private final HeldDeletes held;
 
@@ -31,7 +34,7 @@ final class DeletePolicy {
   boolean take(HttpKey key, @Nullable HttpSession last) {
     HostClock clock = link.config().clock();
     boolean expired = last != null && link.farm().expired(last, clock);
-    if (!expired && predatesForwardStep(key, last, clock)) {
+    if (!expired && mayHaveExpiredByStep(key, last, clock)) {
       held.discard();
       return false;
     }
@@ -41,17 +44,18 @@ final class DeletePolicy {
   }
 
   /**
-   * Whether the clock has stepped forward since the session's last use. Pound's sweep then expires
-   * it early, and its message does not differ from that of any other deletion. Such a session stays
-   * in the cluster until {@link ExpirySweep} removes it.
+   * Whether steps of the clock since the session's last use may have made Pound's sweep expire it
+   * early. That message does not differ from any other deletion. Such a session stays in the
+   * cluster until {@link ExpirySweep} removes it.
    */
-  private boolean predatesForwardStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
+  private boolean mayHaveExpiredByStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
     long ttlMs = link.farm().ttlMs(key);
     if (last == null) {
       return clock.wasSetForwardWithin(ttlMs);
     }
     long idleMs = clock.clusterMillis() - last.lastAccessMs();
-    return clock.wasSetForwardWithin(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
+    long stepMs = clock.forwardStepsWithinMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
+    return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
   }
 
   /** Drops what is held of this session's service if the service lost all its sessions. */
