@@ -40,7 +40,9 @@ public interface SessionSource {
    * sink, which keeps writing. The source may be stopped or started when this is called, and must
    * lose no change in the switch. {@link #start} or {@link #stop} ends standby mode.
    *
-   * @param sinceMs records that were last used before this wall-clock time are not to be reported
+   * @param sinceMs records that were last used before this time are not to be reported. It is
+   *     {@linkplain HostClock#clusterMillis cluster time} for a proxy, and this host's wall-clock
+   *     time for other kinds.
    */
   default void startStandby(StandbyIntake intake, long sinceMs) {}
 

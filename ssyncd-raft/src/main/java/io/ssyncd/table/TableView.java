@@ -29,9 +29,9 @@ public interface TableView {
   }
 
   /**
-   * When an operator last cleared the scope or purged any of its records, in milliseconds since
-   * 1970; empty if there was no such command. Unlike {@link #droppedAtMs}, this is replicated and
-   * survives restarts and snapshots.
+   * When an operator last cleared the scope or purged any of its records, in cluster time unless a
+   * view converts it; empty if there was no such command. Unlike {@link #droppedAtMs}, this is
+   * replicated and survives restarts and snapshots.
    */
   default OptionalLong dropWatermarkMs(Scope scope) {
     return OptionalLong.empty();

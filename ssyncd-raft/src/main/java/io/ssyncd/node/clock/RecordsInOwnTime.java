@@ -1,5 +1,6 @@
 package io.ssyncd.node.clock;
 
+import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -7,6 +8,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -20,11 +22,17 @@ import org.jspecify.annotations.Nullable;
 public final class RecordsInOwnTime implements TableView {
   private final TableView table;
   private final LongSupplier aheadMs;
+  private final HostClock clock;
 
   /**
    * @param aheadMs how far the clock that stamped the entries is ahead of this host's
    */
   public RecordsInOwnTime(TableView table, LongSupplier aheadMs) {
+    this(table, aheadMs, HostClock.system());
+  }
+
+  RecordsInOwnTime(TableView table, LongSupplier aheadMs, HostClock clock) {
+    this.clock = clock;
     this.table = table;
     this.aheadMs = aheadMs;
   }
@@ -46,7 +54,25 @@ public final class RecordsInOwnTime implements TableView {
     OptionalLong at = table.dropWatermarkMs(scope);
     return at.isEmpty() || scope.kind().isProxy()
         ? at
-        : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+        : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
+  }
+
+  /** How far the times that this host gives to records of a kind are ahead of cluster time. */
+  private long aheadOfClusterTimeMs(Kind kind) {
+    long ownMs = clock.errorMillis() + (kind == Kind.NFT ? clock.behindMillis() : 0);
+    long leadersMs = aheadMs.getAsLong();
+    // Cluster time ignores small offsets, for which the leader's clock is the better estimate.
+    return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
+  }
+
+  @Override
+  public Map<SessionRecord, Integer> groups(Scope scope) {
+    return aheadMs.getAsLong() == 0 ? table.groups(scope) : TableView.super.groups(scope);
+  }
+
+  /** The leader's view: its records are in its own time already, but the watermarks are not. */
+  public static TableView ofLeader(TableView table) {
+    return new RecordsInOwnTime(table, () -> 0);
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Task;
+import io.ssyncd.node.clock.RecordsInOwnTime;
 import io.ssyncd.node.clock.TimestampRebase;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.Ingest;
@@ -94,7 +95,7 @@ public final class LeaderFeed {
     this.intake =
         new FeedIntake(
             local.feed().toString(),
-            table,
+            local.feed().kind().isProxy() ? table : RecordsInOwnTime.ofLeader(table),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::wake,

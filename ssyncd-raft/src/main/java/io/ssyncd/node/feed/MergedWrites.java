@@ -32,7 +32,10 @@ import org.slf4j.LoggerFactory;
 final class MergedWrites {
   private static final Logger log = LoggerFactory.getLogger(MergedWrites.class);
 
+  private static final Duration THROTTLE_POLL = Duration.ofSeconds(1);
+
   private final LocalFeed local;
+  private final MergeThrottle throttle;
   private final LeaderTerm leaderTerm;
   private final TableView table;
   private final NodeLoop loop;
@@ -43,6 +46,7 @@ final class MergedWrites {
   private int writing;
   private boolean busy;
   private boolean failing;
+  private boolean pollScheduled;
 
   /**
    * @param table as the sink is to see it
@@ -56,12 +60,18 @@ final class MergedWrites {
       Backoff retry,
       BooleanSupplier filled) {
     this.local = local;
+    this.throttle = new MergeThrottle(local.traffic(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
     this.retry = retry;
     this.filled = filled;
-    local.standby().countUnwrittenMerges(() -> leaderTerm.isOver() ? 0 : pending.size() + writing);
+    local.standby().countUnwrittenMerges(this::backlog);
+  }
+
+  /** Throttled records do not count, or health checks would keep a serving leader catching up. */
+  private long backlog() {
+    return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + writing;
   }
 
   /** Whether the leader must refuse further merges until the sink has caught up. */
@@ -84,6 +94,13 @@ final class MergedWrites {
     if (busy || pending.isEmpty() || !filled.getAsBoolean()) {
       return;
     }
+    if (isThrottled()) {
+      if (!pollScheduled) {
+        pollScheduled = true;
+        NodeLoop.Timer unused = loop.schedule(THROTTLE_POLL, this::poll);
+      }
+      return;
+    }
     busy = true;
     Set<SessionKey> keys = pending;
     writing = keys.size();
@@ -92,6 +109,19 @@ final class MergedWrites {
         local
             .run(end -> write(end.sink(), keys))
             .whenComplete((took, error) -> loop.execute(() -> ended(keys, took, error)));
+  }
+
+  /** Throttled records are committed already, and stay pending. A full queue is always written. */
+  private boolean isThrottled() {
+    return local.feed().kind().isProxy()
+        && !local.standby().isVipKnown()
+        && !isFull()
+        && !throttle.allowsWrite(local.traffic(), System.nanoTime());
+  }
+
+  private void poll() {
+    pollScheduled = false;
+    flush();
   }
 
   /** Returns how long the write took. */

@@ -50,6 +50,7 @@ public final class Standby {
   private Mode mode = Mode.STOPPED;
   private LongSupplier unwrittenMerges = () -> 0;
   private long lastDrainedNanos = System.nanoTime();
+  private boolean vipKnown;
 
   /** Since when the source has run without a break, in either mode; by the clock of its records. */
   private long sinceMs;
@@ -67,6 +68,7 @@ public final class Standby {
 
   /** Starts or stops standby mode; to be called several times a second. */
   public void tick(VipWatch vip) {
+    vipKnown = vip.isKnown();
     Queue to = queue;
     if (to == null || mode == Mode.INGESTING) {
       return;
@@ -100,6 +102,11 @@ public final class Standby {
       lastDrainedNanos = nowNanos;
     }
     return nowNanos - lastDrainedNanos > Readiness.MAX_DELAY.toNanos() ? records : 0;
+  }
+
+  /** Whether the VIP's location was known at the last tick. For the node's thread only. */
+  boolean isVipKnown() {
+    return vipKnown;
   }
 
   void ingestStarted() {

@@ -1,6 +1,7 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.clock.RecordsInOwnTime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -33,7 +34,8 @@ public final class MergeIntake {
             ingest::wake,
             () -> {},
             ingest::readsLabels);
-    intake.admitOnly(record -> wins(record, table, aliases));
+    TableView inOwnTime = RecordsInOwnTime.ofLeader(table);
+    intake.admitOnly(record -> wins(record, inOwnTime, aliases));
     ingest.addFirst(intake);
   }
 

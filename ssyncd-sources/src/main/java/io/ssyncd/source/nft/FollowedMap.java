@@ -230,7 +230,9 @@ final class FollowedMap {
       return false;
     }
     SessionRecord held = reporter.table().get(record.key());
-    return held == null ? isLeftOver(record) : endMs + NOISE_MS < endMs(held, here);
+    return held == null
+        ? isLeftOver(record) || predatesWatermark(record)
+        : endMs + NOISE_MS < endMs(held, here);
   }
 
   /** When a record expires. A record of a later format is assumed to live as long as ours. */

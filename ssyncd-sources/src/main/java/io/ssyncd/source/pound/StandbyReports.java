@@ -22,8 +22,8 @@ final class StandbyReports {
       PoundLink link, StandbyIntake intake, long sinceMs, Naming naming, RecentlyCreated created) {
     this.link = link;
     this.intake = intake;
-    // Sessions carry cluster time, in whole seconds.
-    this.sinceMs = (sinceMs - link.time().errorMs()) / 1000 * 1000;
+    // Both are in cluster time, but sessions carry whole seconds.
+    this.sinceMs = sinceMs / 1000 * 1000;
     this.naming = naming;
     this.created = created;
   }
@@ -59,7 +59,10 @@ final class StandbyReports {
   /** An early deletion means that the backend died, or that an operator removed the session. */
   void deleted(HttpSession last) {
     if (!link.farm().expired(last, link.config().clock())) {
-      naming.key(last.key()).ifPresent(created::dropped);
+      long nowMs = link.config().clock().clusterMillis();
+      naming.key(last.key()).ifPresent(key -> created.dropped(key, nowMs));
+    } else {
+      naming.key(last.key()).ifPresent(created::expired);
     }
   }
 

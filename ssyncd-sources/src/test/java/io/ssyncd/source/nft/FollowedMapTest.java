@@ -197,6 +197,15 @@ class FollowedMapTest {
   }
 
   @Test
+  void purgedElementOmittedFromTheFirstListingIsNotAdopted() {
+    intake.watermark(key().scope(), steadyMs);
+    lookWithoutTheElement();
+    assertThat(look(ONE, LIFE - 30_000)).isEmpty();
+    steadyMs += 1_000;
+    assertThat(look(ONE, LIFE)).as("after a packet").hasSize(1);
+  }
+
+  @Test
   void staleElementOmittedFromTheFirstListingDoesNotShortenItsRecord() {
     hold(ONE, LIFE);
     lookWithoutTheElement();

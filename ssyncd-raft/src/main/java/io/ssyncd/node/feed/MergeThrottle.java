@@ -1,0 +1,50 @@
+package io.ssyncd.node.feed;
+
+import java.time.Duration;
+
+/**
+ * Limits how often merged sessions are written into a busy proxy while the VIP's location is
+ * unknown. Health checks against a standby then look like clients, so merges never end. Each write
+ * into Pound needs a dump, and repeated dumps under load have crashed it. Not thread-safe.
+ */
+final class MergeThrottle {
+  /** Writes are allowed for this long, which covers the merges of a handover. */
+  static final Duration WINDOW = Duration.ofSeconds(10);
+
+  /** The shortest time from the start of one window to the start of the next. */
+  static final Duration PERIOD = Duration.ofMinutes(10);
+
+  /** A proxy with fewer client events per second is not throttled. */
+  private static final int BUSY_EVENTS_PER_SECOND = 10;
+
+  private static final Duration MIN_SAMPLE = Duration.ofSeconds(1);
+
+  private long sampledNanos;
+  private long sampledEvents;
+  private boolean busy;
+  private long windowNanos;
+
+  MergeThrottle(long events, long nowNanos) {
+    this.sampledEvents = events;
+    this.sampledNanos = nowNanos;
+    this.windowNanos = nowNanos - PERIOD.toNanos();
+  }
+
+  /**
+   * Returns whether a write may start now.
+   *
+   * @param events the proxy's total number of client events
+   */
+  boolean allowsWrite(long events, long nowNanos) {
+    Duration sample = Duration.ofNanos(nowNanos - sampledNanos);
+    if (sample.compareTo(MIN_SAMPLE) >= 0) {
+      busy = events - sampledEvents >= BUSY_EVENTS_PER_SECOND * sample.toSeconds();
+      sampledEvents = events;
+      sampledNanos = nowNanos;
+    }
+    if (busy && nowNanos - windowNanos >= PERIOD.toNanos()) {
+      windowNanos = nowNanos;
+    }
+    return !busy || nowNanos - windowNanos < WINDOW.toNanos();
+  }
+}
