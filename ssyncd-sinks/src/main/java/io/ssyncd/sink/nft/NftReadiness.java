@@ -1,6 +1,7 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.sink.readiness.ReadinessPoller;
@@ -27,6 +28,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Checks that this host's nftables could serve the replicated farms. It has its own netlink socket,
@@ -36,6 +39,8 @@ import org.jspecify.annotations.Nullable;
  * records for it. At least one selected map must exist.
  */
 final class NftReadiness implements ReadinessPoller.Check {
+  private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
+
   private final NftConfig config;
   private final MapsOpener opener;
   private final ClusterMaps scopes;
@@ -45,6 +50,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private final MapFit fit;
 
   private @Nullable NftMaps kernel;
+  private boolean unreadable;
 
   // The ruleset as of this generation.
   private OptionalLong generation = OptionalLong.empty();
@@ -74,8 +80,15 @@ final class NftReadiness implements ReadinessPoller.Check {
       readRuleset();
     } catch (IOException e) {
       close();
-      return Readiness.unavailable("nftables cannot be read: " + e.getMessage());
+      // Reasons are public, so only the log gets the error.
+      if (!unreadable) {
+        log.warn("nftables cannot be read, so this member is not ready: {}", e.toString());
+      }
+      unreadable = true;
+      return Readiness.unavailable(
+          "nftables cannot be read (" + WarningCatalogue.NFT_UNAVAILABLE.code() + ")");
     }
+    unreadable = false;
     Set<String> held = scopes.held(table);
     Set<String> unmigrated = unmigratedTables();
     Readiness result = Readiness.READY;

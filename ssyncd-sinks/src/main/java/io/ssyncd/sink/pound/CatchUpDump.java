@@ -26,7 +26,7 @@ final class CatchUpDump {
   private static final long LONGEST_SPACING_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /** After this time without a write, the spacing starts again at its shortest. */
-  private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final long BACKOFF_RESET_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final long POLL_MS = 100;
   private static final Logger log = LoggerFactory.getLogger(CatchUpDump.class);
@@ -35,10 +35,10 @@ final class CatchUpDump {
   private final Lock writing;
 
   /** The connection that awaits a dump; null if none does, and then no poll is scheduled. */
-  private @Nullable PoundConnection owed;
+  private @Nullable PoundConnection pendingConnection;
 
   private long firstWriteNanos;
-  private long lastWriteNanos = System.nanoTime() - CALM_NANOS;
+  private long lastWriteNanos = System.nanoTime() - BACKOFF_RESET_NANOS;
   private long notBeforeNanos;
   private long spacingNanos;
 
@@ -53,16 +53,16 @@ final class CatchUpDump {
   /** A write has ended during which Pound may have dropped events. */
   synchronized void afterWrite(PoundConnection pound) {
     long now = System.nanoTime();
-    if (now - lastWriteNanos >= CALM_NANOS) {
+    if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
       spacingNanos = FIRST_SPACING_NANOS;
       notBeforeNanos = now;
     }
     lastWriteNanos = now;
-    if (owed == null) {
+    if (pendingConnection == null) {
       firstWriteNanos = now;
       pollLater();
     }
-    owed = pound;
+    pendingConnection = pound;
   }
 
   private void pollLater() {
@@ -92,9 +92,9 @@ final class CatchUpDump {
 
   /** The connection to request a dump on now; null if none is needed, or not yet. */
   private synchronized @Nullable PoundConnection takeDue() {
-    PoundConnection pound = owed;
+    PoundConnection pound = pendingConnection;
     if (pound == null || pound.isTelling() || !link.isCurrent(pound)) {
-      owed = null;
+      pendingConnection = null;
       return null;
     }
     long now = System.nanoTime();
@@ -104,7 +104,7 @@ final class CatchUpDump {
       pollLater();
       return null;
     }
-    owed = null;
+    pendingConnection = null;
     notBeforeNanos = now + spacingNanos;
     spacingNanos = Math.min(2 * spacingNanos, LONGEST_SPACING_NANOS);
     return pound;

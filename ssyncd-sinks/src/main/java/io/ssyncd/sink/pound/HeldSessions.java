@@ -71,7 +71,7 @@ final class HeldSessions {
     HttpSession sent = written.get(key);
     HttpSession held =
         sent == null || told != null && told.lastAccessMs() > sent.lastAccessMs() ? told : sent;
-    return held == null ? null : time.asPoundAgesIt(held);
+    return held == null ? null : time.withPoundAge(held);
   }
 
   /** The session of that key that was sent since the last dump; null if none was. Any thread. */

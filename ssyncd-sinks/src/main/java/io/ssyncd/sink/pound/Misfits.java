@@ -103,10 +103,12 @@ final class Misfits {
     }
   }
 
+  /** A backend that pound.cfg disables counts as absent. */
   private static boolean isAbsent(Reason reason) {
     return reason == Reason.UNKNOWN_LISTENER
         || reason == Reason.UNKNOWN_SERVICE
-        || reason == Reason.UNKNOWN_BACKEND;
+        || reason == Reason.UNKNOWN_BACKEND
+        || reason == Reason.DISABLED_BACKEND;
   }
 
   /**
@@ -145,7 +147,7 @@ final class Misfits {
         continue;
       }
       boolean counts = reason.isFaultOfHost();
-      if (isAbsent(reason) || reason == Reason.DISABLED_BACKEND) {
+      if (isAbsent(reason)) {
         Backend backend = new Backend(session);
         counts =
             usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));

@@ -63,7 +63,8 @@ public final class PoundEndpoint implements Endpoint {
   private final Optional<MaintenanceLink> maintenance;
   private final Misfits misfits;
   private final PoundMonitor monitor;
-  private final ReadinessPoller readiness;
+  private final ReadinessPoller liveness;
+  private final ReadinessPoller misfitScan;
 
   /**
    * Opens the link; does not wait for Pound.
@@ -114,8 +115,12 @@ public final class PoundEndpoint implements Endpoint {
     this.misfits = new Misfits(link);
     sink.whenChanged(misfits::changed);
     this.monitor = new PoundMonitor(link);
-    this.readiness =
-        new ReadinessPoller("the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::check);
+    this.liveness =
+        ReadinessPoller.withFixedInterval(
+            "the Pound of " + config.farm(), ReadinessPoller.INTERVAL, this::checkLiveness);
+    this.misfitScan =
+        new ReadinessPoller(
+            "the sessions of " + config.farm(), ReadinessPoller.INTERVAL, this::scanMisfits);
     repeat(farm::refresh, REFRESH_MS);
     repeat(sink::lookAtTool, REFRESH_MS);
     repeat(() -> config.clock().millis(), CLOCK_MS);
@@ -262,8 +267,8 @@ public final class PoundEndpoint implements Endpoint {
     return List.of(
         Figure.counter(
             "sessions_untold",
-            "How often Pound told of a session of which nobody knows where it belongs: of a service"
-                + " outside of listeners, or one that its configuration does not have",
+            "Reports from Pound of sessions that cannot be replicated, because their service is"
+                + " global or is missing from the configuration",
             source.untold()));
   }
 
@@ -284,11 +289,17 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.get(table).worse(misfits.readiness()));
+    Readiness polled = liveness.get(table).worse(misfitScan.get(table)).worse(misfits.readiness());
+    return Optional.of(polled.worse(monitor.connectionState()));
   }
 
-  private Readiness check(TableView table) {
+  /** The result is read from {@link Misfits#readiness}, because it depends on the current role. */
+  private Readiness scanMisfits(TableView table) {
     misfits.check(table);
+    return Readiness.READY;
+  }
+
+  private Readiness checkLiveness(TableView table) {
     return monitor.check().worse(checkConfigurationIsKnown(table));
   }
 
@@ -311,7 +322,8 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public void close() {
-    readiness.close();
+    liveness.close();
+    misfitScan.close();
     source.stop();
     link.close();
     worker.shutdownNow();

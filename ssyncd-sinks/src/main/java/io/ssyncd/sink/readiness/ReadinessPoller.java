@@ -49,6 +49,7 @@ public final class ReadinessPoller implements AutoCloseable {
   private final Check check;
   private final Duration interval;
   private final Duration timeout;
+  private final int pausePerCost;
   private final CountDownLatch closed = new CountDownLatch(1);
 
   // All guarded by this.
@@ -68,7 +69,18 @@ public final class ReadinessPoller implements AutoCloseable {
     this(subject, interval, TIMEOUT, check);
   }
 
+  /** Creates a poller whose pause does not grow with the check's cost, for a liveness check. */
+  public static ReadinessPoller withFixedInterval(String subject, Duration interval, Check check) {
+    return new ReadinessPoller(subject, interval, TIMEOUT, 0, check);
+  }
+
   ReadinessPoller(String subject, Duration interval, Duration timeout, Check check) {
+    this(subject, interval, timeout, CPU_SHARE, check);
+  }
+
+  private ReadinessPoller(
+      String subject, Duration interval, Duration timeout, int pausePerCost, Check check) {
+    this.pausePerCost = pausePerCost;
     this.subject = subject;
     this.interval = interval;
     this.timeout = timeout;
@@ -105,7 +117,7 @@ public final class ReadinessPoller implements AutoCloseable {
         boolean first = finish(runCheck(begin()));
         // The first check loads classes, so its cost says nothing about the next one.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
-        pauseNanos = Math.max(interval.toNanos(), CPU_SHARE * cost);
+        pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -117,10 +129,8 @@ public final class ReadinessPoller implements AutoCloseable {
   private Readiness runCheck(TableView current) throws InterruptedException {
     try {
       return check.run(current);
-    } catch (IOException e) {
-      return Readiness.notReady("cannot check " + subject + ": " + e.getMessage());
-    } catch (RuntimeException | LinkageError e) {
-      // The exception's message could contain client data, so only the log gets it.
+    } catch (IOException | RuntimeException | LinkageError e) {
+      // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
       if (!failed.equals(reported())) {
         log.error("The check of {} failed. This member is not ready.", subject, e);

@@ -206,7 +206,7 @@ class NftReadinessTest {
             new Forwarding(Path.of("/proc/sys/net")),
             new ProcTables(host.recentTables()));
     assertThat(denied.run(cluster.table()))
-        .isEqualTo(Readiness.unavailable("nftables cannot be read: denied"));
+        .isEqualTo(Readiness.unavailable("nftables cannot be read (nft-unavailable)"));
   }
 
   @Test

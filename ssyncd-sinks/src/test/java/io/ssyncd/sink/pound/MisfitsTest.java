@@ -4,23 +4,36 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.pound.standin.PoundStandIn;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.table.TableView;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A standby whose Pound has two backends in each service. */
 class MisfitsTest extends PoundFixture {
+  private PoundStandIn pound;
+  private PoundEndpoint endpoint;
   private Misfits misfits;
   private Optional<String> sameDigest;
 
   @BeforeEach
   void connect() throws Exception {
-    pound();
-    PoundEndpoint endpoint = endpoint();
+    // Disables the first backend of the second listener.
+    String text = Files.readString(cfg);
+    FileTime modified = Files.getLastModifiedTime(cfg);
+    Files.writeString(cfg, text.replace("Address 10.2.1.1", "Address 10.2.1.1\nDisabled 1"));
+    Files.setLastModifiedTime(cfg, modified);
+    pound = pound();
+    endpoint = endpoint();
     live(endpoint);
     misfits = new Misfits(endpoint.link());
     sameDigest = endpoint.configurationDigest();
@@ -73,5 +86,35 @@ class MisfitsTest extends PoundFixture {
     misfits.learnLeadersDigest(Optional.empty());
     assertThat(misfits.readiness()).isEqualTo(Readiness.READY);
     assertThat(check()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void aDisabledBackendThatTheLeaderUsesIsAProblem() {
+    assertThat(check()).isEqualTo(Readiness.READY);
+    apply(new Mutation.Put(session(1, 0, 0, "anna", 0)));
+    assertThat(check().reason()).contains("disables their backend");
+  }
+
+  @Test
+  void aDeadPoundIsReportedWhileTheScanIsBlocked() throws Exception {
+    Semaphore scan = new Semaphore(0);
+    closing(() -> scan.release(Integer.MAX_VALUE));
+    TableView slow =
+        (TableView)
+            Proxy.newProxyInstance(
+                TableView.class.getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (proxy, method, arguments) -> {
+                  if (method.getName().equals("records")) {
+                    scan.acquire();
+                  }
+                  return method.invoke(table, arguments);
+                });
+    within().until(() -> endpoint.readiness(slow).isPresent() && scan.hasQueuedThreads());
+    pound.close();
+    within()
+        .until(
+            () -> endpoint.readiness(slow).orElseThrow(),
+            Readiness.unavailable("Pound is not reachable (pound-unreachable)")::equals);
   }
 }

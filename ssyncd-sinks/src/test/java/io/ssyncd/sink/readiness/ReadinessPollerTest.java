@@ -72,7 +72,8 @@ class ReadinessPollerTest {
         current -> {
           throw new IllegalStateException("a session key");
         };
-    assertThat(after(unreadable)).isEqualTo(Readiness.notReady("cannot check the maps: denied"));
+    assertThat(after(unreadable))
+        .isEqualTo(Readiness.notReady("the check of the maps failed; see the log"));
     assertThat(after(broken).reason()).contains("failed").doesNotContain("session key");
     assertThat(after(current -> Readiness.READY)).isEqualTo(Readiness.READY);
   }

@@ -51,7 +51,7 @@ final class ExpirySweep {
     return keys;
   }
 
-  /** False if Pound told of a use since, which may not have reached the table yet. */
+  /** False if Pound has since reported a use, which may not have reached the table yet. */
   boolean stillOutlived(HttpKey key) {
     HttpKey here = here(key);
     HttpSession told = here == null ? null : mirror.get(here);

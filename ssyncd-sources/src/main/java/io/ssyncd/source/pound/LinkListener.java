@@ -16,7 +16,7 @@ interface LinkListener {
   default void connected(PeerProcess process) {}
 
   /**
-   * Pound told of a session; the mirror has it.
+   * Pound reported a session, which is already in the mirror.
    *
    * @param dumping whether this may be an old one, told in a dump
    */

@@ -149,7 +149,7 @@ public final class Mirror {
         };
   }
 
-  /** Pound told of a session; null if there is no room for it. */
+  /** Stores a session that Pound reported. Returns null if the mirror is full. */
   synchronized @Nullable Mirrored put(HttpSession session, long generation) {
     HttpKey key = session.key();
     Mirrored known = mirrored(key);

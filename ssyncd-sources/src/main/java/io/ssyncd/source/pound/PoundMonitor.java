@@ -27,13 +27,17 @@ public final class PoundMonitor {
   /** A shorter stop, or a shorter reconnection to a running process, is no outage. */
   private static final Duration GRACE = Duration.ofMillis(1_200);
 
+  private static final Readiness CONNECTING =
+      Readiness.catchingUp("the connection to Pound is being opened", 0, Duration.ZERO);
+
   private static final Logger log = LoggerFactory.getLogger(PoundMonitor.class);
 
   private final PoundLink link;
   private final Duration pingInterval;
   private final Duration pingTimeout;
+  private final ReconnectLimit reconnects = new ReconnectLimit();
   private @Nullable PoundConnection watched;
-  private @Nullable SocketVisits visits;
+  private @Nullable ForeignConnectionDetector detector;
   private long connectedNanos;
   private long runningNanos;
   private long pingNanos;
@@ -59,7 +63,7 @@ public final class PoundMonitor {
     PeerProcess process = connection.peer().process();
     if (connection != watched) {
       watched = connection;
-      visits = process.pid() == 0 ? null : SocketVisits.watch(link.socket());
+      detector = process.pid() == 0 ? null : ForeignConnectionDetector.watch(link.socket());
       runningNanos = now;
       pingNanos = now;
     }
@@ -72,13 +76,17 @@ public final class PoundMonitor {
     if (connection.stalled() || isPingOverdue(connection, now)) {
       return Readiness.unavailable("Pound does not read its session socket");
     }
-    if (visits != null && visits.wasVisited()) {
+    if (detector != null && detector.wasDetected()) {
+      if (!reconnects.tryAcquire(now)) {
+        return Readiness.notReplicating(
+            "another program keeps connecting to Pound's session socket");
+      }
       // Pound sends events only to its newest connection, and to none after that one is closed.
       log.warn(
           "http {}: Another program connected to {}, which silences Pound's events. Reconnecting.",
           link.config().farm(),
           link.socket());
-      visits = null;
+      detector = null;
       connection.endSoon();
     }
     Dump dump = connection.lastDump();
@@ -90,6 +98,11 @@ public final class PoundMonitor {
         : Readiness.READY;
   }
 
+  /** Reports a lost connection without waiting for {@link #check}. Never blocks; for any thread. */
+  public Readiness connectionState() {
+    return link.connected() == null ? CONNECTING : Readiness.READY;
+  }
+
   private Readiness disconnected(long now) {
     Warning problem = link.problem();
     boolean reconnecting =
@@ -97,8 +110,8 @@ public final class PoundMonitor {
             && now - connectedNanos < GRACE.toNanos()
             && watched.peer().process().isRunning();
     return problem == null || reconnecting
-        ? Readiness.catchingUp("the connection to Pound is being opened", 0, Duration.ZERO)
-        : Readiness.unavailable("Pound is not reachable: " + problem.text());
+        ? CONNECTING
+        : Readiness.unavailable("Pound is not reachable (" + problem.code() + ")");
   }
 
   /** Sends a ping when one is due, and returns whether the last one is still unread. */

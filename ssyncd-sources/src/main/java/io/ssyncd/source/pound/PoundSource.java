@@ -404,8 +404,7 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * How often Pound told of a session that the cluster cannot be told of, as nobody knows where it
-   * belongs.
+   * Counts Pound's reports of sessions that cannot be replicated because their service is unknown.
    */
   public long untold() {
     synchronized (lock) {

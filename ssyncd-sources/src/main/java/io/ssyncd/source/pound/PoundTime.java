@@ -63,7 +63,7 @@ public final class PoundTime {
     return aheadMs > TOLERANCE_MS ? shifted(session, -aheadMs) : session;
   }
 
-  /** A session of the cluster, with the timestamp that Pound is to get. */
+  /** Converts a session's timestamp from cluster time to Pound's clock. */
   public HttpSession toPound(HttpSession session) {
     return shifted(session, errorMs());
   }
@@ -77,8 +77,8 @@ public final class PoundTime {
     return agedByMs() > 0;
   }
 
-  /** A session that Pound holds, as old as Pound may consider it while {@link #needsRewrite}. */
-  public HttpSession asPoundAgesIt(HttpSession session) {
+  /** Backdates a session to the age that Pound may assume for it while {@link #needsRewrite}. */
+  public HttpSession withPoundAge(HttpSession session) {
     return shifted(session, -agedByMs());
   }
 

@@ -170,13 +170,13 @@ final class Reports {
     return intake == null ? 0 : notAdopted;
   }
 
-  /** How often Pound told of a session that has no place in what it has read. */
+  /** Counts Pound's reports of sessions that match no service in its configuration. */
   long nameless() {
     return nameless;
   }
 
   /**
-   * Pound told of a session.
+   * Handles a session that Pound reported.
    *
    * @return false if it is left to a comparison, which the end of the term may prevent
    */

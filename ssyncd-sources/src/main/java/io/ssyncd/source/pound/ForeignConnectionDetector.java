@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
  * if the file was changed since the last access, so the file is touched first. With {@code
  * noatime}, nothing is noticed.
  */
-final class SocketVisits {
-  private static final Logger log = LoggerFactory.getLogger(SocketVisits.class);
+final class ForeignConnectionDetector {
+  private static final Logger log = LoggerFactory.getLogger(ForeignConnectionDetector.class);
 
   /** Public, because jnr-ffi generates a class that implements it. */
   public interface LibC {
@@ -31,18 +31,18 @@ final class SocketVisits {
   private final Path socket;
   private final BasicFileAttributes touched;
 
-  private SocketVisits(Path socket, BasicFileAttributes touched) {
+  private ForeignConnectionDetector(Path socket, BasicFileAttributes touched) {
     this.socket = socket;
     this.touched = touched;
   }
 
   /** Starts to watch a socket's file; returns null if it cannot be touched. */
-  static @Nullable SocketVisits watch(Path socket) {
+  static @Nullable ForeignConnectionDetector watch(Path socket) {
     try {
       if (!attributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
         throw new IOException("it is a link, or not writable");
       }
-      return new SocketVisits(socket, attributes(socket));
+      return new ForeignConnectionDetector(socket, attributes(socket));
     } catch (IOException e) {
       log.info("Other programs that connect to {} will not be noticed: {}", socket, e.toString());
       return null;
@@ -50,7 +50,7 @@ final class SocketVisits {
   }
 
   /** Returns whether a program has connected since {@link #watch}. */
-  boolean wasVisited() {
+  boolean wasDetected() {
     try {
       BasicFileAttributes now = attributes(socket);
       // A new modification time means another socket, or a touch; neither is a connection.
