@@ -93,6 +93,11 @@ final class Backlog {
     return running != null;
   }
 
+  /** Returns whether a write should start now, so that the member stays ready while it runs. */
+  synchronized boolean isGrowingLarge() {
+    return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
+  }
+
   /** Returns the estimated time to write this many records. */
   synchronized Duration timeFor(long records) {
     return Duration.ofNanos(records * recordNanos);

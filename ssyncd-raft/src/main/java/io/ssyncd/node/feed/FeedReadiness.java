@@ -44,6 +44,7 @@ public final class FeedReadiness {
    * @param configured whether this host's configuration names the feed
    * @param writtenOnPromotion whether {@code promotion.write} includes its kind
    * @param keptCurrent whether a follower writes it continuously
+   * @param longInterval whether the operator allows more than a second between those writes
    * @param vipFollowsLeader whether a track file moves the VIP to the leader
    */
   public record Setup(
@@ -52,6 +53,7 @@ public final class FeedReadiness {
       boolean configured,
       boolean writtenOnPromotion,
       boolean keptCurrent,
+      boolean longInterval,
       boolean vipFollowsLeader,
       boolean holdsVip,
       StandbyProxyMarker marker) {}
@@ -194,7 +196,8 @@ public final class FeedReadiness {
     }
     OptionalLong left = local.ask(endpoint -> endpoint.sink().left(), OptionalLong.empty());
     Readiness readiness = backlog.readiness(records, left, nowNanos);
-    return setup.keptCurrent() || writtenAsLeader ? readiness : readiness.asDeliberate();
+    boolean current = setup.keptCurrent() && !setup.longInterval();
+    return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
   private Readiness deliberate(Impact impact, String reason, long records) {

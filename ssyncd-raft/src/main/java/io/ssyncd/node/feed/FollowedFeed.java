@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.Backoff;
@@ -39,6 +40,9 @@ final class FollowedFeed {
 
   /** Since when it has had to be written from the beginning; null once it was. */
   private @Nullable Long fillingSince = System.nanoTime();
+
+  /** Whether a growing backlog may end the current pause early. */
+  private boolean mayHurry;
 
   private long takenAt;
 
@@ -109,7 +113,8 @@ final class FollowedFeed {
   synchronized boolean isDue(long nowNanos) {
     // A Pound is looked at when something changed there alone: each look costs it a dump.
     all |= nowNanos - wholeNanos >= WHOLE_EVERY.toNanos() && !feed().kind().isProxy();
-    return write == null && nowNanos - dueNanos >= 0 && (all || !changed.isEmpty());
+    boolean due = nowNanos - dueNanos >= 0 || (mayHurry && local.backlog().isGrowingLarge());
+    return write == null && due && (all || !changed.isEmpty());
   }
 
   /** Writes what has changed, which is from here on not to be written any more. */
@@ -155,6 +160,7 @@ final class FollowedFeed {
       records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
       retry.reset();
     }
+    mayHurry = reports != null && pause.compareTo(Readiness.MAX_DELAY) <= 0;
     dueNanos = System.nanoTime() + (reports == null ? retry.next() : pause).toNanos();
   }
 

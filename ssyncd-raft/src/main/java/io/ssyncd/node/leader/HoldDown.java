@@ -42,8 +42,8 @@ final class HoldDown {
     this.window = (ten.compareTo(LEAST_WINDOW) > 0 ? ten : LEAST_WINDOW).toNanos();
   }
 
-  /** Looks where the address is. */
-  void look(boolean isHere, long now) {
+  /** Records where the VIP is. An expected move does not count as flapping. */
+  void look(boolean isHere, boolean expected, long now) {
     while (!lately.isEmpty() && now - lately.getFirst() > window) {
       lately.removeFirst();
     }
@@ -59,7 +59,9 @@ final class HoldDown {
     }
     here = isHere;
     moves++;
-    lately.addLast(now);
+    if (!expected) {
+      lately.addLast(now);
+    }
     if (lately.size() > FLAPS) {
       lately.removeFirst();
     }

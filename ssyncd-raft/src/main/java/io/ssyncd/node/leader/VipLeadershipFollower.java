@@ -46,7 +46,9 @@ public final class VipLeadershipFollower {
    */
   public void tick(LogStatus status, boolean holds) {
     long now = System.nanoTime();
-    holdDown.look(holds, now);
+    // Where the VIP follows the leader, a move that matches a change of leader is expected.
+    boolean expected = !follows && (holds ? self.equals(status.leader()) : isLedByAnother(status));
+    holdDown.look(holds, expected, now);
     moves = holdDown.moves();
     warning =
         holdDown.flaps()

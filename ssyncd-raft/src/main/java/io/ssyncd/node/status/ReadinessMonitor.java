@@ -141,6 +141,7 @@ public final class ReadinessMonitor {
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
               materialise.keeps(feed),
+              materialise.pause(feed.kind()).compareTo(Readiness.MAX_DELAY) > 0,
               config.promotion().drawsAddress(),
               inputs.vip().get().holds(),
               inputs.marker());

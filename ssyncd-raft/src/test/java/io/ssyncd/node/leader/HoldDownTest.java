@@ -14,7 +14,7 @@ class HoldDownTest {
   }
 
   private boolean followed(boolean here, long ms) {
-    holdDown.look(here, at(ms));
+    holdDown.look(here, false, at(ms));
     return holdDown.isFollowed(at(ms));
   }
 
@@ -70,5 +70,16 @@ class HoldDownTest {
     assertThat(holdDown.moves()).isEqualTo(86);
     followed(true, 130_000);
     assertThat(holdDown.flaps()).isFalse();
+  }
+
+  @Test
+  void movesThatFollowLeadershipAreNotFlaps() {
+    HoldDown planned = new HoldDown(Duration.ofMillis(100), Duration.ofSeconds(5));
+    for (int move = 0; move < 2 * HoldDown.FLAPS; move++) {
+      planned.look(move % 2 == 0, true, move * 1_000_000_000L);
+    }
+
+    assertThat(planned.flaps()).isFalse();
+    assertThat(planned.moves()).isEqualTo(2 * HoldDown.FLAPS);
   }
 }

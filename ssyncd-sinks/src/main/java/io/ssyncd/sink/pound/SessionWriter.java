@@ -15,9 +15,9 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Sends sessions to a Pound, in pieces of whole frames. Pound works for each session as long as for
- * some forty of a dump; so a routine write leaves it as much time as it takes, and has one piece on
- * its way at most, behind which a promotion would have to wait.
+ * Sends sessions to a Pound, in pieces of whole frames. Writing a session costs Pound about forty
+ * times as much as dumping it. A routine write therefore has at most one piece in flight, because a
+ * promotion would have to wait for it, and it leaves a Pound that has clients half of its time.
  */
 final class SessionWriter {
   private final Feed feed;
@@ -90,7 +90,9 @@ final class SessionWriter {
     piece.clear();
     if (order.routine() && sent < all) {
       pound.awaitTaken();
-      TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
+      if (order.serving()) {
+        TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
+      }
     }
   }
 
