@@ -165,14 +165,15 @@ final class Misfits {
   }
 
   private void report(Map<Reason, Long> refused) {
-    asFollower = firstOf(refused.keySet().stream());
-    asLeader = firstOf(refused.keySet().stream().filter(Reason::isFaultOfHost));
+    // The warning comes first, so that a reader of the readiness finds the matching warning.
     warning =
         refused.entrySet().stream()
             .filter(each -> each.getKey().isFaultOfHost())
             .max(Map.Entry.comparingByValue())
             .map(each -> warning(each.getKey(), each.getValue()))
             .orElse(null);
+    asFollower = firstOf(refused.keySet().stream());
+    asLeader = firstOf(refused.keySet().stream().filter(Reason::isFaultOfHost));
   }
 
   private static Readiness firstOf(Stream<Reason> reasons) {
