@@ -104,9 +104,15 @@ public record PeerProcess(long pid, long startTicks) {
   /** When this host was booted, by today's clock. */
   private static Optional<Long> bootMs() {
     try {
-      String uptime = Files.readString(PROC.resolve("uptime"), StandardCharsets.US_ASCII);
-      double seconds = Double.parseDouble(uptime.substring(0, uptime.indexOf(' ')));
-      return Optional.of(System.currentTimeMillis() - Math.round(seconds * 1000));
+      // A delay between the two readings makes the result too late, so the earliest one is best.
+      long bootMs = Long.MAX_VALUE;
+      for (int i = 0; i < 3; i++) {
+        String uptime = Files.readString(PROC.resolve("uptime"), StandardCharsets.US_ASCII);
+        long nowMs = System.currentTimeMillis();
+        double seconds = Double.parseDouble(uptime.substring(0, uptime.indexOf(' ')));
+        bootMs = Math.min(bootMs, nowMs - Math.round(seconds * 1000));
+      }
+      return Optional.of(bootMs);
     } catch (IOException | RuntimeException e) {
       return Optional.empty();
     }

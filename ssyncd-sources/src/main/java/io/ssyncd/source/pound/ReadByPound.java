@@ -15,8 +15,14 @@ final class ReadByPound {
   /** So many texts of a file are remembered; each change of what matters makes one. */
   private static final int MAX_TEXTS = 8;
 
-  /** How far a start time taken from {@code /proc} may be off. */
+  /** Allows for a start script that writes the file and then becomes a Pound without a monitor. */
   private static final long START_SLACK_MS = 100;
+
+  /**
+   * A worker is forked after its monitor has read the file, so only the error of the start time is
+   * allowed for. A file that changes within this slack is mistaken for the one that Pound has read.
+   */
+  private static final long FORK_SLACK_MS = 12;
 
   private final Optional<KeptFarm> kept;
   private final Deque<Text> texts = new ArrayDeque<>(); // the newest first
@@ -28,8 +34,8 @@ final class ReadByPound {
 
   /** What the file said from one time on, and was last seen to say at another. */
   private record Text(PoundFarm farm, Instant from, Instant seen) {
-    boolean saidAt(long ms, boolean stillSo) {
-      return from.toEpochMilli() <= ms + START_SLACK_MS
+    boolean saidAt(long ms, long slackMs, boolean stillSo) {
+      return from.toEpochMilli() <= ms + slackMs
           && (stillSo || ms + START_SLACK_MS <= seen.toEpochMilli());
     }
   }
@@ -83,7 +89,8 @@ final class ReadByPound {
             ? null
             : kept.flatMap(copy -> copy.of(monitor)).map(this::asSeen).orElse(null);
     if (found == null) {
-      found = said(peer.configuredAtMs());
+      boolean forked = monitor != null && !monitor.equals(peer.process());
+      found = said(peer.configuredAtMs(), forked ? FORK_SLACK_MS : START_SLACK_MS);
       if (found != null && monitor != null && kept.isPresent()) {
         kept.get().keep(monitor, found);
       }
@@ -97,10 +104,10 @@ final class ReadByPound {
     return texts.stream().map(Text::farm).filter(copy::saysTheSameAs).findFirst().orElse(copy);
   }
 
-  private @Nullable PoundFarm said(long ms) {
+  private @Nullable PoundFarm said(long ms, long slackMs) {
     boolean stillSo = current;
     for (Text text : texts) {
-      if (text.saidAt(ms, stillSo)) {
+      if (text.saidAt(ms, slackMs, stillSo)) {
         return text.farm();
       }
       stillSo = false;

@@ -57,4 +57,25 @@ class ReadByPoundTest {
     Object time = Files.getAttribute(path, "unix:ctime", LinkOption.NOFOLLOW_LINKS);
     return ((FileTime) time).toInstant();
   }
+
+  /** A change 50 ms after the start once made every client of that Pound reach another backend. */
+  @Test
+  void aFileThatChangedJustAfterTheWorkerWasForkedIsNotWhatPoundHasRead() throws Exception {
+    Process monitor = new ProcessBuilder("sh", "-c", "( echo; read x; exit 0 ); exit 0").start();
+    try {
+      assertThat(monitor.getInputStream().read()).isPositive();
+      long pid = monitor.children().findFirst().orElseThrow().pid();
+      PeerProcess worker = PeerProcess.running(pid).orElseThrow();
+      PoundFarm farm = PoundFarm.read(cfg, FARM);
+      long changedMs = farm.changed().toEpochMilli();
+      ReadByPound read = new ReadByPound(Optional.empty());
+      read.seen(farm);
+
+      assertThat(read.by(new Peer(worker, 0, changedMs - 50))).isNull();
+      assertThat(read.by(new Peer(worker, 0, changedMs))).isSameAs(farm);
+    } finally {
+      monitor.getOutputStream().close();
+      monitor.waitFor();
+    }
+  }
 }
