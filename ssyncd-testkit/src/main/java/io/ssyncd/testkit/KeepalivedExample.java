@@ -89,8 +89,8 @@ public final class KeepalivedExample {
     text =
         replaced(
             text,
-            "vrrp_notify_fifo /run/ssyncd/keepalived.fifo\n",
-            "vrrp_notify_fifo " + fifo(directory) + "\n");
+            "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
+            "vrrp_notify_fifo " + fifo(directory));
     text = replaced(text, " process ssyncd\n", process(directory + "-java"));
     if (text.contains(" process pound\n")) {
       text = replaced(text, " process pound\n", process(directory + "-pound"));

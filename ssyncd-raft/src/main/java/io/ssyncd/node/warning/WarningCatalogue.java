@@ -752,10 +752,11 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "keepalived's notify FIFO cannot be read",
-      "Check that keepalived runs and that vrrp_notify_fifo is this file.",
+      "Set 'vrrp_notify_fifo THIS_FILE root' in keepalived.conf, and restart it.",
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
           + " from keepalived.",
-      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file."),
+      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. Add"
+          + " the owner `root` after the path, or keepalived 2.2.7 loses the FIFO at each reload."),
   FILES_DIFFER(
       Topic.FILES,
       Severity.DEGRADED,
