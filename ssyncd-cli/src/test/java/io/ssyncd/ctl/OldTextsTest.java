@@ -168,6 +168,7 @@ class OldTextsTest {
   void whatOneKindLacksIsNoFaultOfTheOther() throws Exception {
     ObjectNode half = empty().put("result", "partial");
     half.putArray("errors").add("http f1: nobody listens");
+    half.putObject("errorsByKind").put("http", 1);
     assertThat(stdout((request, reply) -> reply.result(Exit.REFUSED, half), "write", "all"))
         .isEqualTo("error writing http session data\nwriting datarecent data written correclty\n");
   }

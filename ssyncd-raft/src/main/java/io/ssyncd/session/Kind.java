@@ -47,6 +47,14 @@ public enum Kind {
     return this == HTTP || this == RECENT;
   }
 
+  /**
+   * Whether its source adds a backward step of the clock to the times of its records, so that they
+   * never decrease.
+   */
+  public boolean hasMonotonicTimes() {
+    return this == NFT;
+  }
+
   /** The lower-case word that operators see and type: such as {@code http}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT);

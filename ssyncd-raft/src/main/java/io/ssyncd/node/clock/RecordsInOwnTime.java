@@ -59,7 +59,7 @@ public final class RecordsInOwnTime implements TableView {
 
   /** How far the times that this host gives to records of a kind are ahead of cluster time. */
   private long aheadOfClusterTimeMs(Kind kind) {
-    long ownMs = clock.errorMillis() + (kind == Kind.NFT ? clock.behindMillis() : 0);
+    long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
     // Cluster time ignores small offsets, for which the leader's clock is the better estimate.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;

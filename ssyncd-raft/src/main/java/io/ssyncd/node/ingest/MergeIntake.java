@@ -1,7 +1,6 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.node.HostRecords;
-import io.ssyncd.node.clock.RecordsInOwnTime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -21,9 +20,10 @@ public final class MergeIntake {
   private final FeedIntake intake;
 
   /**
+   * @param inOwnTime the table with its watermarks in the time of this host
    * @param aliases finds a record that the table holds under another form of its key
    */
-  public MergeIntake(TableView table, HostRecords aliases, Ingest ingest) {
+  public MergeIntake(TableView table, TableView inOwnTime, HostRecords aliases, Ingest ingest) {
     this.ingest = ingest;
     this.intake =
         new FeedIntake(
@@ -34,7 +34,6 @@ public final class MergeIntake {
             ingest::wake,
             () -> {},
             ingest::readsLabels);
-    TableView inOwnTime = RecordsInOwnTime.ofLeader(table);
     intake.admitOnly(record -> wins(record, inOwnTime, aliases));
     ingest.addFirst(intake);
   }

@@ -6,6 +6,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.clock.RecordsClock;
+import io.ssyncd.node.clock.RecordsInOwnTime;
 import io.ssyncd.node.clock.TimestampRebase;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LeaderFeed;
@@ -105,7 +106,7 @@ public final class LeaderTermParts implements PromotionParts {
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
-        new MergeIntake(table, feeds, ingest),
+        new MergeIntake(table, RecordsInOwnTime.ofLeader(table), feeds, ingest),
         loop,
         local ->
             new LeaderFeed(local, leaderTerm, ingest, loop, tuning, table, rebase, of::advance),
