@@ -205,7 +205,7 @@ public final class QuorumLossRecovery {
         writeLastKnown(new WriteRequest(ALL, null, false, true, false));
       }
     } else if (now - aloneSince >= least.toNanos()) {
-      if (!served || first) {
+      if (warning == null || first) {
         serves();
       }
       if (mayTry(now)) {
