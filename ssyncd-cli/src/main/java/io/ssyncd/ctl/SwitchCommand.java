@@ -89,6 +89,13 @@ final class SwitchCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     }
+    if (answer.result().hasNonNull("forced")) {
+      tool.err()
+          .println(
+              "ssyncdctl: switched although "
+                  + Foreign.shown(answer.result().path("forced").asText())
+                  + ". A leader that is not ready may hand over to a better member at once.");
+    }
     return answer.exit();
   }
 

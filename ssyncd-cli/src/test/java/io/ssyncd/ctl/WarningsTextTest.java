@@ -41,7 +41,7 @@ class WarningsTextTest {
               + sink-partial: 100 were refused
               -> Load the farm's rules, and check nft.maps.
             ! not-ready: lb2 is not ready
-              -> Wait for a backlog. Otherwise run ssyncdctl status on that member.
+              -> There, load the nftables rules; check IP forwarding and nft.enabled.
             """);
   }
 

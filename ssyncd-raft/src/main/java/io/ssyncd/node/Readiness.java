@@ -115,7 +115,7 @@ public record Readiness(
     }
     String records = backlog + (backlog == 1 ? " record" : " records");
     return estimate.isZero()
-        ? reason + ", " + records
+        ? reason + " (" + records + ")"
         : String.format(
             Locale.ROOT,
             "%s, %s to write in about %.1f s",

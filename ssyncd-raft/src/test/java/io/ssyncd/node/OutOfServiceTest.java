@@ -83,7 +83,7 @@ class OutOfServiceTest extends PromotionFixture {
     await().atMost(PATIENCE).until(() -> says("b", "nobody serves"));
     await()
         .atMost(PATIENCE)
-        .until(() -> says("a", "b is out of service, as an operator said there: it leads"));
+        .until(() -> says("a", "b is out of service for maintenance: it leads"));
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.ELECTED);
 
     cluster.node("b").takeOutOfService(false);

@@ -53,10 +53,9 @@ class DeafPoundTest {
     cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
 
     // The simulated Pound is a single process.
-    String cure = "Restart this Pound";
     Command.Result refused = deaf.ctl("switch", "master");
     assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
-    assertThat(refused.err().replaceAll("\\s+", " ")).contains(cure);
+    assertThat(refused.err().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
     assertThat(deaf.ctl("status").out())
         .contains("-> Restart that Pound")
         .doesNotContain("Run kill -9");

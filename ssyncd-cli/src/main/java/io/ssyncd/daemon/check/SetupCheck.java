@@ -52,7 +52,7 @@ public final class SetupCheck {
     }
     String role;
     if (subjects.isEmpty()) {
-      role = witness ? "is a witness and only votes" : "has nothing enabled to replicate";
+      role = witness ? "is a witness and only votes" : "enables nothing in this file";
     } else {
       role = (witness ? "is a witness and " : "") + "will replicate " + String.join(", ", subjects);
     }

@@ -66,7 +66,10 @@ final class HandOver {
     while (check.verdict() != TransferCheck.Verdict.PROCEED && !force) {
       if (check.verdict() == TransferCheck.Verdict.REFUSE) {
         throw new LogUnavailableException(
-            check.reason() + ". Leadership stays where it is. Fix that, or use --force.");
+            check.reason()
+                + ". Leadership stays where it is. Follow the advice of ssyncdctl status on "
+                + check.target()
+                + ", or use --force.");
       }
       if (System.nanoTime() - deadline >= 0) {
         throw new LogUnavailableException(

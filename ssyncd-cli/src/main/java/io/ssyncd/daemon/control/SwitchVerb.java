@@ -39,6 +39,10 @@ final class SwitchVerb implements Verb {
       }
       default -> throw new IllegalArgumentException("switch to what? master or backup");
     }
-    reply.result(Exit.OK, JsonNodeFactory.instance.objectNode());
+    ObjectNode result = JsonNodeFactory.instance.objectNode();
+    if (handOver.overruled() != null) {
+      result.put("forced", handOver.overruled());
+    }
+    reply.result(Exit.OK, result);
   }
 }

@@ -107,7 +107,7 @@ record MemberWarnings(
             known ->
                 WarningCatalogue.OUT_OF_SERVICE.with(
                     known.member().name()
-                        + " is out of service, as an operator said there: "
+                        + " is out of service for maintenance: "
                         + (leads(known, members)
                             ? "it leads, for nobody else can, and nobody serves"
                             : "it keeps up with the others, and neither leads nor has the"
@@ -146,9 +146,7 @@ record MemberWarnings(
         .map(
             known ->
                 WarningCatalogue.VIP_REFUSED.with(
-                    "keepalived would not have the address on "
-                        + known.member().name()
-                        + ": its log there says why",
+                    known.name() + " cannot take the VIP.",
                     WarningField.MEMBER.is(known.member().name())));
   }
 

@@ -152,13 +152,18 @@ public final class Members {
     for (Known known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
         MemberReadiness its = known.name().equals(self) ? own : withLag(known);
-        // A member that is down has its own warning, so the others need not repeat that.
-        boolean repeats =
-            !allReachable && its.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
+        // A member that is down has its own warning, so the others need not repeat that. The same
+        // holds if this member is the one that they cannot reach.
+        boolean explained = !allReachable || (isCutOff(own) && !known.name().equals(self));
+        boolean repeats = explained && isCutOff(its);
         readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
       }
     }
     return readiness;
+  }
+
+  private static boolean isCutOff(MemberReadiness member) {
+    return member.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
   }
 
   /** A member cannot know that entries reach it late, so the observer adds that. */

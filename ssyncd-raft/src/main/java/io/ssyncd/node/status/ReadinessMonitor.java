@@ -159,9 +159,12 @@ public final class ReadinessMonitor {
             .map(LogMember::name)
             .filter(name -> !name.equals(config.name()))
             .toList();
-    return unreachable.isEmpty()
+    if (!unreachable.isEmpty()) {
+      return Readiness.unavailable("it cannot reach " + String.join(", ", unreachable));
+    }
+    return inputs.raft().status().quorum()
         ? Readiness.READY
-        : Readiness.unavailable("it cannot reach " + String.join(", ", unreachable));
+        : Readiness.unavailable("it is not in contact with a leader that has a quorum");
   }
 
   /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */

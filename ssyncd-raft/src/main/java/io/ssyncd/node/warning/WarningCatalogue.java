@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -74,13 +75,31 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A member is not ready for a failover",
-      "Wait for a backlog. Otherwise run ssyncdctl status on that member.",
+      "Fix the cause on that member. Its log and status have details.",
       "A failover to this member would interrupt service, move clients or wait for a backlog. There"
           + " is one warning for each member and subject.",
-      "If the member is catching up, wait. Otherwise fix the cause that the message names;"
-          + " `ssyncdctl status` on that member gives advice.",
+      "If the member is catching up, wait. Otherwise fix the cause that the message names. See"
+          + " [Readiness](readiness.md).",
       WarningField.STATE,
-      WarningField.IMPACT),
+      WarningField.IMPACT) {
+    @Override
+    public String advice(Warning warning) {
+      if ("catching-up".equals(WarningField.STATE.of(warning))) {
+        return "Wait until that member has caught up.";
+      }
+      String subject = Objects.requireNonNullElse(WarningField.SUBJECT.of(warning), "");
+      return switch (subject.split(" ", 2)[0]) {
+        case "http" -> "There, check that Pound runs, its pound.cfg, and http.enabled.";
+        case "recent" -> "There, load the iptables rules, and check recent.enabled.";
+        case "nft" -> "There, load the nftables rules; check IP forwarding and nft.enabled.";
+        case "files" -> "Run ssyncdctl files status on that member.";
+        case "dataset" -> "Run ssyncdctl data status on that member.";
+        case "vip" -> VIP_REFUSED.advice(warning);
+        case "cluster" -> "Check the network between the members, and where the VIP is.";
+        default -> super.advice(warning);
+      };
+    }
+  },
   OUT_OF_SERVICE(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -480,10 +499,11 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PUBLIC,
       "Some records would not be written after a failover",
-      "Run ssyncdctl start or ssyncdctl clear, or check promotion.write.",
+      "If that is not intended, enable or start it here; see promotion.write.",
       "The cluster holds records that this node would not write if it took over. Their farm or kind"
           + " is stopped, is not configured on this host, or is excluded from `promotion.write`.",
-      "Run `ssyncdctl start`, `clear` the records if they are obsolete, or fix the configuration."),
+      "Enable the farm or kind in the configuration, run `ssyncdctl start KIND`, or correct"
+          + " `promotion.write`. Use `clear` only if the records are obsolete on all members."),
   CLEAR_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
@@ -724,7 +744,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "keepalived refuses the VIP on a host",
-      "Check keepalived's log and Pound on that host.",
+      "Start keepalived on that host. If it runs, read its log.",
       "keepalived would not take the VIP on a host, regardless of the track file. It is stopped, or"
           + " something that it tracks has failed, such as its HTTP check of Pound.",
       "Read keepalived's log on that host, and check whether its Pound hangs."),
@@ -752,7 +772,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "keepalived's notify FIFO cannot be read",
-      "Set 'vrrp_notify_fifo THIS_FILE root' in keepalived.conf, and restart it.",
+      "Start keepalived. It needs the line 'vrrp_notify_fifo THIS_FILE root'.",
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
           + " from keepalived.",
       "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. Add"

@@ -91,6 +91,7 @@ public final class WarningGroups {
     return switch (entry) {
       case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
       case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
+      case NO_QUORUM -> WarningCatalogue.INBOUND_BLOCKED.matches(cause);
       case DEAF_LEADS -> WarningCatalogue.POUND_DEAF.matches(cause);
       case MEMBER_UNPREPARED -> WarningCatalogue.NOT_READY.matches(cause);
       case NOT_READY ->
