@@ -54,7 +54,7 @@ final class Balancer implements AutoCloseable {
     this.pound =
         setup.realPound()
             ? new RealProxy(namespace, pounds, Farms.pound())
-            : new SimulatedProxy(namespace, pounds, Farms.pound());
+            : new SimulatedProxy(namespace, pounds, Farms.pound(), setup.writeCost());
     this.runDirectory = new Disk(directory.resolve("run"), RUN_BYTES);
     this.dataDisk = new Disk(directory.resolve("disk"), DATA_BYTES);
   }

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
 
@@ -67,6 +68,7 @@ public final class MishapDrill {
             home == null ? Distribution.built() : Distribution.in(home),
             options.gate(),
             realPound,
+            options.writeCost(),
             Files.createTempDirectory("ssyncd-drill"));
     System.out.printf(
         "mishap-drill: seed %d, gate %s, %s Pound, distribution %s, logs in %s%n",
@@ -150,8 +152,13 @@ public final class MishapDrill {
     return rounds ->
         rounds.run(
             "quiet",
-            "quiet --minutes " + options.minutes(),
+            "quiet --minutes %d --rate %d --write-cost %s"
+                .formatted(
+                    options.minutes(),
+                    options.rate(),
+                    options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
-                QuietCheck.run(Duration.ofMinutes(options.minutes()), testbed, round));
+                QuietCheck.run(
+                    Duration.ofMinutes(options.minutes()), options.rate(), testbed, round));
   }
 }

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The drill's command line. scripts/mishap-drill documents it.
  *
+ * @param rate the new sessions a second in quiet mode
  * @param only scenarios or handovers to run instead of all
  * @param distribution null for this build
  */
@@ -24,6 +25,8 @@ record Options(
     long seed,
     int rounds,
     int minutes,
+    int rate,
+    WriteCost writeCost,
     Gate gate,
     List<String> only,
     @Nullable Path distribution) {
@@ -36,11 +39,27 @@ record Options(
     LIST
   }
 
+  /** The CPU time that the simulated Pound spends on each session that is written to it. */
+  enum WriteCost {
+    /** As much as Pound 2.8a.15, which moves its whole receive buffer each time. */
+    POUND,
+    NONE
+  }
+
+  private static final int DEFAULT_RATE = 1000;
   private static final int DEFAULT_MISHAP_ROUNDS = 50;
   private static final int DEFAULT_HANDOVER_ROUNDS = 10;
   private static final int DEFAULT_MINUTES = 10;
   private static final Set<String> NAMES =
-      Set.of("--seed", "--rounds", "--minutes", "--gate", "--only", "--distribution");
+      Set.of(
+          "--seed",
+          "--rounds",
+          "--minutes",
+          "--rate",
+          "--write-cost",
+          "--gate",
+          "--only",
+          "--distribution");
 
   /**
    * Parses the arguments.
@@ -72,6 +91,8 @@ record Options(
         number(values, "--seed", 1 + new Random().nextInt(1_000_000)),
         number(values, "--rounds", defaultRounds),
         number(values, "--minutes", DEFAULT_MINUTES),
+        number(values, "--rate", DEFAULT_RATE),
+        constant(WriteCost.class, values.getOrDefault("--write-cost", "pound")),
         constant(Gate.class, values.getOrDefault("--gate", "priority")),
         only,
         distribution == null ? null : Path.of(distribution));

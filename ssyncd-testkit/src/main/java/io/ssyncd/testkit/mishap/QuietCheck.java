@@ -9,13 +9,12 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 
 /**
- * Checks for false alarms: every member must exit 0 at every poll while Pound gets 1,000 new
- * sessions a second. The sessions have a TTL of 60 s and Pound deletes expired ones once a minute.
- * The cluster therefore holds at most about 120,000, far below the default {@code
+ * Checks for false alarms: every member must exit 0 at every poll while Pound gets, by default,
+ * 1,000 new sessions a second. The sessions have a TTL of 60 s and Pound deletes expired ones once
+ * a minute. The cluster therefore holds at most about 120,000, far below the default {@code
  * http.max-sessions}.
  */
 final class QuietCheck {
-  private static final int SESSIONS_PER_SECOND = 1000;
 
   /** A run with less than this share of the intended load proves nothing. */
   private static final double MIN_SHARE_OF_LOAD = 0.98;
@@ -24,13 +23,11 @@ final class QuietCheck {
 
   private QuietCheck() {}
 
-  static void run(Duration duration, Testbed testbed, Round round)
+  static void run(Duration duration, int rate, Testbed testbed, Round round)
       throws IOException, InterruptedException {
-    int sessions = Math.toIntExact(SESSIONS_PER_SECOND * duration.toSeconds());
+    int sessions = Math.toIntExact(rate * duration.toSeconds());
     FutureTask<BulkSessions.Result> load =
-        new FutureTask<>(
-            () ->
-                BulkSessions.create(testbed.clientHost(), sessions, SESSIONS_PER_SECOND, duration));
+        new FutureTask<>(() -> BulkSessions.create(testbed.clientHost(), sessions, rate, duration));
     new Thread(load, "bulk-sessions").start();
     int polls = 0;
     int alarms = 0;

@@ -29,10 +29,13 @@ final class SimulatedProxy implements Proxy {
 
   private final NetworkNamespace namespace;
   private final Path config;
+  private final Options.WriteCost writeCost;
   private @Nullable Process process;
 
   /** Starts it. */
-  SimulatedProxy(NetworkNamespace namespace, Path directory, Farm farm) throws IOException {
+  SimulatedProxy(NetworkNamespace namespace, Path directory, Farm farm, Options.WriteCost writeCost)
+      throws IOException {
+    this.writeCost = writeCost;
     this.namespace = namespace;
     this.config = directory.resolve(farm.name() + ".cfg");
     configure(farm);
@@ -52,7 +55,7 @@ final class SimulatedProxy implements Proxy {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
     command.addAll(List.of("-XX:-UsePerfData", "-cp", classPath()));
-    command.addAll(List.of(Listener.class.getName(), config.toString()));
+    command.addAll(List.of(Listener.class.getName(), config.toString(), writeCost.name()));
     process =
         new ProcessBuilder(command)
             .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -96,7 +99,7 @@ final class SimulatedProxy implements Proxy {
   static final class Listener {
     private Listener() {}
 
-    /** Takes the path of pound.cfg. */
+    /** Takes the path of pound.cfg and the name of a {@link Options.WriteCost}. */
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
@@ -107,7 +110,11 @@ final class SimulatedProxy implements Proxy {
           PoundStandIn.start(
               farm,
               Objects.requireNonNull(config.getParent()),
-              new PoundStandIn.Options(usual.sweep(), usual.clock(), seed, true));
+              new PoundStandIn.Options(
+                  usual.sweep(),
+                  usual.clock(),
+                  seed,
+                  Options.WriteCost.valueOf(args[1]) == Options.WriteCost.POUND));
       CompletableFuture<Void> unused = pound.death().thenAccept(Listener::die);
       HttpResponder listener =
           new HttpResponder(

@@ -35,7 +35,12 @@ final class Testbed implements AutoCloseable {
    *
    * @param directory the parent of the certificates and of each testbed's directory
    */
-  record Setup(Distribution distribution, Gate gate, boolean realPound, Path directory) {
+  record Setup(
+      Distribution distribution,
+      Gate gate,
+      boolean realPound,
+      Options.WriteCost writeCost,
+      Path directory) {
     Path certificates() {
       return directory.resolve("tls");
     }
