@@ -143,6 +143,7 @@ final class OrderedWrite {
             address -> table.known(address) != null,
             truth,
             address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
+            address -> siblings.seenElsewhereMs(table.name(), address.toBytes()),
             moment,
             module.room(),
             tables.nowMs());

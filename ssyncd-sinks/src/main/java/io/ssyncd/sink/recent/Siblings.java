@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * The tables of one farm's backends, {@code _FARM_0xMARK_sessions}: each sends the clients that it
@@ -36,9 +37,7 @@ final class Siblings {
     Siblings siblings = new Siblings();
     farms.forEach(
         (farm, scopes) -> {
-          if (scopes.size() > 1) {
-            scopes.forEach(scope -> table.records(scope).forEach(r -> siblings.add(farm, r)));
-          }
+          scopes.forEach(scope -> table.records(scope).forEach(r -> siblings.add(farm, r)));
         });
     return siblings;
   }
@@ -64,6 +63,14 @@ final class Siblings {
     return last != null
         && !last.key().equals(entry.key())
         && last.lastSeenMs() >= entry.lastSeenMs();
+  }
+
+  /** Returns when the cluster last saw a client in another table of the same farm. */
+  OptionalLong seenElsewhereMs(String table, Bytes address) {
+    RecentEntry last = farm(table).map(farm -> latest.get(new Client(farm, address))).orElse(null);
+    return last == null || last.key().table().equals(table)
+        ? OptionalLong.empty()
+        : OptionalLong.of(last.lastSeenMs());
   }
 
   /** What the names of sibling tables share: all but the mark. */

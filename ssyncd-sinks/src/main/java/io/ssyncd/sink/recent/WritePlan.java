@@ -132,6 +132,7 @@ final class WritePlan {
    * @param truth whether what is missing though it is known was taken out on purpose
    * @param droppedMs when an entry of that address left the cluster last, in wall-clock
    *     milliseconds; empty if that is not known
+   * @param seenElsewhereMs when the cluster last saw that address in a sibling table
    * @param moment translates stamps; null where they cannot be: then only what is missing is
    *     written
    * @param room how many rows the table holds at most
@@ -146,6 +147,7 @@ final class WritePlan {
       Predicate<RecentAddress> known,
       boolean truth,
       Function<RecentAddress, OptionalLong> droppedMs,
+      Function<RecentAddress, OptionalLong> seenElsewhereMs,
       @Nullable JiffiesMoment moment,
       int room,
       long nowMs) {
@@ -166,6 +168,17 @@ final class WritePlan {
           && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < dropped.getAsLong();
     }
 
+    /**
+     * Returns whether the client has used another backend since this row last saw it. The row would
+     * send it back to the wrong one after a failover.
+     */
+    boolean isSuperseded(RecentRow row) {
+      OptionalLong elsewhere = seenElsewhereMs.apply(row.address());
+      return moment != null
+          && elsewhere.isPresent()
+          && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < elsewhere.getAsLong();
+    }
+
     /** Whether a row is this node's writing and nothing else. */
     boolean ours(RecentRow row) {
       return own.test(row) || foundling(row);
@@ -184,7 +197,7 @@ final class WritePlan {
       plan.place(entry, address, row, in, places);
     }
     for (RecentRow row : unknown.values()) {
-      if (in.untouched().test(row) || in.outOfDate(row)) {
+      if (in.untouched().test(row) || in.outOfDate(row) || in.isSuperseded(row)) {
         // Written from the cluster, or known to it, and not seen since: it went with its entry.
         plan.stale.add(row.address());
         plan.forgotten++;

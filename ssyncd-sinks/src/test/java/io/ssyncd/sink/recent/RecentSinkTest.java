@@ -179,6 +179,23 @@ class RecentSinkTest extends RecentSinkFixture {
         .isEmpty();
   }
 
+  /** Stray packets can reach a standby, for example while clients still have its MAC address. */
+  @Test
+  void removesAnUnreplicatedRowWhoseClientHasSinceUsedAnotherBackend() throws Exception {
+    kernel.table("_web_0x200_sessions");
+    kernel.table("_web_0x201_sessions");
+    kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
+    kernel.packet("_web_0x200_sessions", v4(2), FakeKernel.HZ);
+    hold("_web_0x200_sessions", v4(3), 5000);
+    hold("_web_0x201_sessions", v4(1), 5000);
+    hold("_web_0x201_sessions", v4(2), 5000);
+
+    write();
+
+    assertThat(kernel.rows("_web_0x200_sessions")).containsOnlyKeys(v4(2), v4(3));
+    assertThat(kernel.rows("_web_0x201_sessions")).containsKey(v4(1));
+  }
+
   @Test
   void missingTablesAreNamed() throws Exception {
     hold("gone", v4(1), 1000);
