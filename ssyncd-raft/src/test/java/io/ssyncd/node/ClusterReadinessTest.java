@@ -161,6 +161,25 @@ class ClusterReadinessTest {
   }
 
   @Test
+  void aHandoverWaitsForTheRetryAfterAProxyHasReturned() throws Exception {
+    start();
+    ScriptedEndpoint proxy = cluster.f1("b");
+    proxy.readiness = NO_RULES;
+    proxy.unreachable = true;
+    cluster.f1("a").see(session("second", 1));
+    await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_FAILED));
+    Readiness stillDead = Readiness.unavailable("it is still dead");
+    proxy.readiness = stillDead;
+    awaitOnAll("b", FARM, stillDead::equals);
+
+    proxy.unreachable = false;
+    proxy.readiness = Readiness.READY;
+    await().atMost(PATIENCE).until(() -> seenBy("b", "b").get(FARM).impact() != Impact.OUTAGE);
+    assertThat(cluster.node("b").checkTransfer("b").verdict()).isNotEqualTo(Verdict.REFUSE);
+    awaitHealthy();
+  }
+
+  @Test
   void aLeaderThatRefillsItsProxyHandsOverToAFullStandby() throws Exception {
     start();
     addSessions();

@@ -69,7 +69,8 @@ class DeafPoundTest {
 
     deaf.pound("f1").kill();
     deaf.pound("f1").start();
-    cluster.awaitThat("the new Pound is heard", () -> !warned("pound-deaf"));
+    cluster.awaitThat(
+        "the new Pound is heard", () -> !warned("pound-deaf") && !warned("not-ready"));
     deaf.ctl("switch", "master").ok();
     assertThat(cluster.awaitLeader()).isSameAs(deaf);
     assertThat(deaf.pound("f1").sessions()).hasSize(SESSIONS + 10);

@@ -33,6 +33,9 @@ public final class FeedReadiness {
   /** Whether the proxy is absent and did not end after a demotion, as one does that is stopped. */
   private boolean failed;
 
+  /** The number of failed writes when the host last had a problem, which explains them. */
+  private long explainedFailures;
+
   private boolean wasConnected;
   private boolean ledWhileConnected;
   private boolean writtenAsLeader;
@@ -96,6 +99,9 @@ public final class FeedReadiness {
     }
     if (verdict.isEmpty()) {
       return host;
+    }
+    if (host.isProblem()) {
+      explainedFailures = local.health().status().failures();
     }
     Readiness lastWrite = lastWrite();
     return host.worse(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
@@ -171,7 +177,11 @@ public final class FeedReadiness {
   private Readiness lastWrite() {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
-      return Readiness.notReady("the last write failed and will be retried");
+      String reason = "the last write failed and will be retried";
+      // If the cause is gone, a planned handover should wait for the retry and not be refused.
+      return health.status().failures() <= explainedFailures
+          ? Readiness.catchingUp(reason, 0, Duration.ZERO)
+          : Readiness.notReady(reason);
     }
     String rejected = health.rejected();
     return rejected == null ? Readiness.READY : Readiness.notReady(rejected);
