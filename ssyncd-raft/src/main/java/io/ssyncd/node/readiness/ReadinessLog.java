@@ -28,7 +28,9 @@ public final class ReadinessLog {
               if (before != null && isSame(before.get(subject), its)) {
                 return;
               }
-              if (its.state() == Readiness.State.CATCHING_UP) {
+              // Every election causes brief cluster problems, and lasting ones have their own logs.
+              if (its.state() == Readiness.State.CATCHING_UP
+                  || subject.equals(MemberReadiness.CLUSTER)) {
                 log.info("{}", sentence(member, subject, its));
               } else {
                 log.warn("{}", sentence(member, subject, its));
