@@ -137,6 +137,9 @@ public final class NodeTicks {
 
   /** The promotion made a step. */
   void stateChanged() {
+    if (parts.promotion.leads()) {
+      ledBy = parts.config.name(); // A short term may fall between two calls of reviewSinks.
+    }
     parts.changes.look();
     lookAtLeader(parts.raft.status());
     parts.readiness.update();
