@@ -230,6 +230,7 @@ public final class NodeTicks {
       learnMaintenance();
     }
     learnLeadersConfigurations();
+    parts.readiness.update(); // The hold-down relies on notices that are current when sent.
     parts.announcer.publish();
     parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
     parts.digests.tick(leads);
