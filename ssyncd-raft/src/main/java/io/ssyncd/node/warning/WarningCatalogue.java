@@ -502,7 +502,7 @@ public enum WarningCatalogue {
       "If that is not intended, enable or start it here; see promotion.write.",
       "The cluster holds records that this node would not write if it took over. Their farm or kind"
           + " is stopped, is not configured on this host, or is excluded from `promotion.write`.",
-      "Enable the farm or kind in the configuration, run `ssyncdctl start KIND`, or correct"
+      "Enable the farm or kind in the configuration, run `ssyncdctl start`, or correct"
           + " `promotion.write`. Use `clear` only if the records are obsolete on all members."),
   CLEAR_FAILED(
       Topic.WRITES,
