@@ -40,7 +40,7 @@ public final class TrackPolicy {
     wrote = true;
   }
 
-  /** Whether this node's sinks hold what it knows, and nobody is known to know more. */
+  /** Returns whether the sinks hold this member's replica and no newer replica is known. */
   boolean wrote() {
     return wrote;
   }

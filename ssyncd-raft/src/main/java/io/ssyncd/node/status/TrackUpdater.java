@@ -115,7 +115,7 @@ public final class TrackUpdater {
     return track == null ? null : told;
   }
 
-  /** Whether this node's sinks hold what it knows, and nobody is known to know more. */
+  /** Returns whether the sinks hold this member's replica and no newer replica is known. */
   public boolean wrote() {
     return policy.wrote();
   }
