@@ -28,15 +28,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The way of one term's changes into the log: one batch in flight, while the next collects in the
- * intakes. An idle log gets a change at once; a busy one gets many together. A batch that the log
- * did not answer is proposed again as it was, until it is known to be applied: the table takes each
- * sequence once.
+ * Batches the changes of one leader term and proposes them to the log. At most one batch is in
+ * flight; new changes queue in the intakes meanwhile. A batch without a response is proposed again
+ * unchanged until it is known to be applied, because the table applies each sequence number once.
+ *
+ * <p>A commit costs every member about as much CPU time as forty records do, so small batches are
+ * paced. An idle log still gets a change at once.
  *
  * <p>State belongs to the ingest thread, but where it says otherwise.
  */
 public final class Ingest {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
+
+  /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
+  private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
+
+  /** The next batch follows one of at least this many changes without a pause. */
+  private static final int LARGE_BATCH = 512;
+
   private static final Logger log = LoggerFactory.getLogger(Ingest.class);
 
   private final LeaderTerm leaderTerm;
@@ -61,6 +70,8 @@ public final class Ingest {
   private long sequence;
   private int turn;
   private boolean looking;
+  private long nextBatchNanos = System.nanoTime();
+  private boolean pauseScheduled;
   private final List<Drain> drains = new ArrayList<>();
 
   private record Flight(
@@ -146,6 +157,7 @@ public final class Ingest {
     thread.execute(
         () -> {
           drains.add(new Drain(intake, done));
+          pump(); // A caller that waits ends the pause between batches.
           settleDrains();
         });
     return done;
@@ -166,18 +178,38 @@ public final class Ingest {
     if (ended || flight != null) {
       return;
     }
+    long now = System.nanoTime();
+    if (nextBatchNanos - now > 0 && drains.isEmpty()) {
+      pauseFor(nextBatchNanos - now);
+      return;
+    }
     builder.clear();
     limits.beginBatch();
     Set<FeedIntake> from = collect();
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.epoch(), sequence + 1);
       flying = true;
+      nextBatchNanos = builder.mutations() < LARGE_BATCH ? now + COMMIT_INTERVAL.toNanos() : now;
       flight = new Flight(sequence + 1, bytes, builder.mutations(), from, false);
       propose(flight);
     } else {
       settleDrains();
       offerRoom();
       lookAgain();
+    }
+  }
+
+  private void pauseFor(long nanos) {
+    pumping.set(true); // The timer will pump, so sources need not wake this thread.
+    if (!pauseScheduled) {
+      pauseScheduled = true;
+      NodeLoop.Timer unused =
+          thread.schedule(
+              Duration.ofNanos(nanos),
+              () -> {
+                pauseScheduled = false;
+                pump();
+              });
     }
   }
 
