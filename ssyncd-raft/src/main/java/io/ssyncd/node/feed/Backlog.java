@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
@@ -18,8 +19,11 @@ final class Backlog {
 
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
-  /** The duration of a smaller write is mostly fixed cost, so it is not used as a sample. */
-  private static final long MIN_SAMPLE_RECORDS = 500;
+  /** The duration of a smaller write is mostly fixed cost, so it can only lower the estimate. */
+  private static final long SAMPLE_RECORDS = 500;
+
+  /** The estimate is the median of this many samples, so one stalled write does not change it. */
+  private static final int SAMPLES = 5;
 
   /** A backlog of more than this many times the allowed delay is reported at once. */
   private static final int OBVIOUS_FACTOR = 2;
@@ -27,6 +31,8 @@ final class Backlog {
   /** A smaller excess must last this long, because one slow write is not worth an alarm. */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
+  private final long[] samples = new long[SAMPLES];
+  private int nextSample;
   private long recordNanos;
 
   /** The changes since the feed was opened, and how many of them are known to be in the sink. */
@@ -47,6 +53,7 @@ final class Backlog {
 
   Backlog(Feed feed) {
     recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
+    Arrays.fill(samples, recordNanos);
   }
 
   /** Counts records that the log added or changed. */
@@ -79,9 +86,21 @@ final class Backlog {
   synchronized void succeeded(Write write, long records, long nowNanos) {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
-    if (records >= MIN_SAMPLE_RECORDS) {
-      recordNanos = (3 * recordNanos + (nowNanos - write.startNanos()) / records) / 4;
+    if (records > 0) {
+      sample(records, (nowNanos - write.startNanos()) / records);
     }
+  }
+
+  /** A large write counts as several samples. */
+  private void sample(long records, long nanosPerRecord) {
+    long weight = Math.max(records / SAMPLE_RECORDS, nanosPerRecord < recordNanos ? 1 : 0);
+    for (int i = 0; i < Math.min(weight, SAMPLES); i++) {
+      samples[nextSample] = nanosPerRecord;
+      nextSample = (nextSample + 1) % SAMPLES;
+    }
+    long[] sorted = samples.clone();
+    Arrays.sort(sorted);
+    recordNanos = sorted[SAMPLES / 2];
   }
 
   /** Records the end of the running write, whatever its result. */

@@ -82,4 +82,23 @@ class BacklogTest {
 
     assertThat(backlog.timeFor(1_000)).isBetween(Duration.ofMillis(990), Duration.ofSeconds(1));
   }
+
+  @Test
+  void oneStalledWriteDoesNotChangeTheEstimate() {
+    write(600, 2 * SECOND);
+
+    assertThat(backlog.timeFor(1_000)).isEqualTo(Duration.ofMillis(200));
+  }
+
+  /** A high estimate makes writes start early, so only small writes are left to correct it. */
+  @Test
+  void smallWritesLowerAnEstimateThatIsTooHigh() {
+    write(5_000, 10 * SECOND);
+    assertThat(backlog.timeFor(1_000)).isEqualTo(Duration.ofSeconds(2));
+
+    for (int i = 0; i < 3; i++) {
+      write(100, SECOND / 25);
+    }
+    assertThat(backlog.timeFor(1_000)).isEqualTo(Duration.ofMillis(400));
+  }
 }

@@ -146,7 +146,7 @@ public final class PoundSink implements SessionSink {
     try {
       return write(order, pound);
     } finally {
-      writing.unlock();
+      endWrite();
     }
   }
 
@@ -177,7 +177,7 @@ public final class PoundSink implements SessionSink {
         send(pound, wanted, order);
       }
     } finally {
-      writing.unlock();
+      endWrite();
     }
   }
 
@@ -185,6 +185,11 @@ public final class PoundSink implements SessionSink {
     PoundConnection pound = link.connection();
     writing.lockInterruptibly();
     return pound;
+  }
+
+  private void endWrite() {
+    writer.writeEnded();
+    writing.unlock();
   }
 
   private void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)

@@ -34,10 +34,15 @@ final class SessionWriter {
     this.held = held;
   }
 
-  /** How many are still to be sent; empty while none are being sent. */
+  /** Returns how many sessions the running write has yet to send; empty before it sends any. */
   OptionalLong left() {
     int now = left;
     return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
+  }
+
+  /** Ends the write that {@link #left} describes. It includes the read-back of what was sent. */
+  void writeEnded() {
+    left = -1;
   }
 
   /** Sends them in their order, and waits until Pound has worked them off. */
@@ -60,8 +65,6 @@ final class SessionWriter {
       pound.awaitTaken();
     } catch (InterruptedException e) {
       throw calledOff(feed + ": " + sent + " of " + sessions.size() + " sessions were sent", e);
-    } finally {
-      left = -1;
     }
   }
 
