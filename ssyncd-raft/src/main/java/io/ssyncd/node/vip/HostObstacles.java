@@ -4,19 +4,25 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the reasons against the VIP that keepalived does not report: it was killed, or its
- * interface went down while it was in FAULT already. One thread polls; any thread reads.
+ * Finds the reasons against the VIP that keepalived does not report: it was killed, it hangs, or
+ * its interface went down while it was in FAULT already. One thread polls; any thread reads.
  */
 final class HostObstacles {
+  /** A receive queue of this size may have stopped growing because it is full. */
+  private static final long LONG_QUEUE_BYTES = 64 * 1024;
+
   private final VipWatch.Host host;
   private final List<InetAddress> addresses;
 
   /** Stays false where another program than keepalived moves the VIP. */
   private boolean expectsKeepalived;
 
+  private long lastUnreadBytes;
+  private boolean hung;
   private volatile @Nullable String obstacle;
 
   /**
@@ -43,7 +49,9 @@ final class HostObstacles {
   }
 
   private @Nullable String find() throws IOException {
-    boolean running = host.hasVrrpSocket();
+    OptionalLong unread = host.unreadVrrpBytes();
+    boolean running = unread.isPresent();
+    checkQueue(unread.orElse(0));
     expectsKeepalived |= running;
     for (InetAddress address : addresses) {
       Optional<String> down = host.downInterface(address);
@@ -51,6 +59,20 @@ final class HostObstacles {
         return "the VIP's interface " + down.get() + " is down";
       }
     }
+    if (hung) {
+      return "keepalived hangs: it does not read the VRRP advertisements that arrive";
+    }
     return expectsKeepalived && !running ? Refusal.NOT_RUNNING : null;
+  }
+
+  /**
+   * keepalived reads the master's advertisements at once in every state, even in FAULT. A short
+   * queue that never grew proves nothing: a packet that reaches keepalived's sending socket before
+   * it has attached its filter stays there for good.
+   */
+  private void checkQueue(long unreadBytes) {
+    boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;
+    hung = grew || (hung && unreadBytes == lastUnreadBytes) || unreadBytes >= LONG_QUEUE_BYTES;
+    lastUnreadBytes = unreadBytes;
   }
 }

@@ -11,6 +11,8 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Reads the state of this network namespace from the kernel. It needs no privileges. */
@@ -18,8 +20,12 @@ final class KernelHost implements VipWatch.Host {
   private static final List<Path> RAW_SOCKETS =
       List.of(Path.of("/proc/net/raw"), Path.of("/proc/net/raw6"));
 
-  /** The local port of a raw socket is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH. */
-  private static final Pattern VRRP_SOCKET = Pattern.compile("(?m)^ *\\d+: [0-9A-F]+:00(70|33) ");
+  /**
+   * The local port of a raw socket is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH. The
+   * group is the column rx_queue.
+   */
+  private static final Pattern VRRP_SOCKET =
+      Pattern.compile("(?m)^ *\\d+: [0-9A-F]+:00(?:70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+) ");
 
   @Override
   public boolean has(InetAddress address) throws SocketException {
@@ -27,13 +33,16 @@ final class KernelHost implements VipWatch.Host {
   }
 
   @Override
-  public boolean hasVrrpSocket() throws IOException {
+  public OptionalLong unreadVrrpBytes() throws IOException {
+    OptionalLong unread = OptionalLong.empty();
     for (Path table : RAW_SOCKETS) {
-      if (Files.exists(table) && VRRP_SOCKET.matcher(Files.readString(table)).find()) {
-        return true;
+      Matcher socket = VRRP_SOCKET.matcher(Files.exists(table) ? Files.readString(table) : "");
+      while (socket.find()) {
+        long queue = Long.parseLong(socket.group(1), 16);
+        unread = OptionalLong.of(Math.max(queue, unread.orElse(0)));
       }
     }
-    return false;
+    return unread;
   }
 
   @Override

@@ -8,6 +8,7 @@ import java.net.SocketException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,9 +39,12 @@ public final class VipWatch {
     /** Whether the address is on one of this host's interfaces. */
     boolean has(InetAddress address) throws SocketException;
 
-    /** Returns whether a process such as keepalived has a VRRP socket open. */
-    default boolean hasVrrpSocket() throws IOException {
-      return true;
+    /**
+     * Returns the number of unread bytes in the VRRP sockets of a process such as keepalived; empty
+     * if no such socket is open.
+     */
+    default OptionalLong unreadVrrpBytes() throws IOException {
+      return OptionalLong.of(0);
     }
 
     /** Returns an interface on the address's subnet if all such interfaces are down. */
