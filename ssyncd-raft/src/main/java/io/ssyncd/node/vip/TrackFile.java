@@ -120,8 +120,14 @@ public final class TrackFile {
         }
         left = end;
       }
+      boolean created = !Files.exists(file);
       NumberFile.replace(file, value);
       told = value;
+      if (created && warning != null) {
+        // On a full disk, the block of the deleted file suffices to create it but not to replace
+        // it.
+        NumberFile.replace(file, value);
+      }
       warning = null;
     } catch (IOException e) {
       boolean gone = told <= value || takenAway();

@@ -2,7 +2,9 @@ package io.ssyncd.node.vip;
 
 import static io.ssyncd.node.TestCluster.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
@@ -129,6 +131,32 @@ class TrackFileTest {
     track.write(0);
     assertThat(file).hasContent("0");
     assertThat(track.warning()).isNull();
+  }
+
+  /** Otherwise the member would alternate between ready and not ready while the disk is full. */
+  @Test
+  void theWarningStaysWhileOnlyTheBlockOfTheDeletedFileIsFree() throws Exception {
+    int mounted =
+        new ProcessBuilder("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", directory.toString())
+            .start()
+            .waitFor();
+    assumeTrue(mounted == 0, "needs root to mount a file system");
+    try {
+      TrackFile track = new TrackFile(directory.resolve("ready"), () -> 0);
+      track.write(100);
+      Path filler = directory.resolve("filler");
+      assertThatIOException().isThrownBy(() -> Files.write(filler, new byte[1 << 17]));
+      for (int i = 0; i < 3; i++) {
+        track.write(50);
+        assertThat(track.warning()).isNotNull();
+      }
+      assertThat(directory.resolve("ready")).hasContent("50");
+      Files.delete(filler);
+      track.write(50);
+      assertThat(track.warning()).isNull();
+    } finally {
+      assertThat(new ProcessBuilder("umount", directory.toString()).start().waitFor()).isZero();
+    }
   }
 
   /** In /tmp anybody can be there first, and have root write to a file of his choice. */
