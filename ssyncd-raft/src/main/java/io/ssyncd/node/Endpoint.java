@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -114,6 +115,19 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    */
   default Optional<Readiness> readiness(TableView table) {
     return Optional.empty();
+  }
+
+  /**
+   * Names the optional parts of this host's setup that clients depend on if the setup has them,
+   * such as a farm's source NAT rule. A member is not ready while it lacks a part that another
+   * reachable member has. Never blocks.
+   *
+   * @return whether this host has each part that it could have, by a description that completes the
+   *     sentence "It lacks ...". A description has at most 255 bytes and is the same on all
+   *     members.
+   */
+  default Map<String, Boolean> optionalParts() {
+    return Map.of();
   }
 
   /** Looks over what the cluster holds, for {@link #unprepared}; now and then. Never blocks. */

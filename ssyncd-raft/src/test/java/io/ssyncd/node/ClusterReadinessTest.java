@@ -132,6 +132,19 @@ class ClusterReadinessTest {
   }
 
   @Test
+  void anOptionalPartIsRequiredOnlyWhileAnotherMemberHasIt() throws Exception {
+    start();
+    cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
+    cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
+
+    awaitOnAll("b", "recent", Readiness.unavailable("it lacks a rule, which a has")::equals);
+    assertThat(seenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
+
+    cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", false);
+    awaitHealthy();
+  }
+
+  @Test
   void anElectedMemberWithoutKernelRulesHandsOver() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;

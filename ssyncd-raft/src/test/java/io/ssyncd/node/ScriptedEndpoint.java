@@ -69,6 +69,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   /** Its own verdict; null for an endpoint that predates the readiness model. */
   volatile @Nullable Readiness readiness;
 
+  volatile Map<String, Boolean> optionalParts = Map.of();
+
   /** Blocks the node's thread until it completes. */
   volatile @Nullable CompletableFuture<Void> nodeThreadGate;
 
@@ -158,6 +160,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public Optional<Warning> unprepared() {
     return Optional.ofNullable(unprepared);
+  }
+
+  @Override
+  public Map<String, Boolean> optionalParts() {
+    return optionalParts;
   }
 
   @Override

@@ -411,6 +411,11 @@ public final class LocalFeed {
     return ask(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
 
+  /** See {@link Endpoint#optionalParts}. */
+  public Map<String, Boolean> optionalParts() {
+    return ask(Endpoint::optionalParts, Map.of());
+  }
+
   boolean isUnwritten() {
     return ask(end -> end.sink().isUnwritten(), false);
   }

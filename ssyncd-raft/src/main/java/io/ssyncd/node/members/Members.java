@@ -191,6 +191,17 @@ public final class Members {
         .anyMatch(its -> its != null && its.state() != Readiness.State.NOT_READY);
   }
 
+  /** Returns another reachable member whose host has that optional part, if there is one. */
+  public Optional<String> otherWithPart(String part) {
+    return names(
+            known ->
+                known.member().reachable()
+                    && known.notice() != null
+                    && known.notice().parts().contains(part))
+        .stream()
+        .findFirst();
+  }
+
   boolean isBehind(Known known, LogStatus status) {
     return behind(status(known, status, null, null));
   }

@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  *     farm, see {@link Endpoint#maintenance}
  * @param services what the state machines beside the table tell those of the others, by code
  * @param readiness what a failover to it would cost
+ * @param parts the {@linkplain Endpoint#optionalParts optional parts} that its host has
  */
 public record Notice(
     long appliedIndex,
@@ -46,7 +47,8 @@ public record Notice(
     Set<Integer> reads,
     SortedMap<String, Bytes> maintenance,
     SortedMap<Integer, Bytes> services,
-    MemberReadiness readiness) {
+    MemberReadiness readiness,
+    Set<String> parts) {
 
   /** Creates the notice of a 1.0.0 member, whose readiness follows from its health. */
   public Notice(
@@ -75,11 +77,13 @@ public record Notice(
         reads,
         maintenance,
         services,
-        health.toReadiness());
+        health.toReadiness(),
+        Set.of());
   }
 
   public Notice {
     reads = Collections.unmodifiableSet(new TreeSet<>(reads));
+    parts = Collections.unmodifiableSet(new TreeSet<>(parts));
     services = Collections.unmodifiableSortedMap(new TreeMap<>(services));
     maintenance = Collections.unmodifiableSortedMap(new TreeMap<>(maintenance));
     configurations = Collections.unmodifiableSortedMap(new TreeMap<>(configurations));

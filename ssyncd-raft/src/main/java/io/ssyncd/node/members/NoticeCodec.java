@@ -50,6 +50,9 @@ public final class NoticeCodec {
   /** See {@link ReadinessCodec}. Members of release 1.0.0 neither send nor read it. */
   private static final int READINESS = 15;
 
+  /** One field for each optional part. Members of release 1.0.0 neither send nor read it. */
+  private static final int PART = 16;
+
   /** What scopes of a mark may take; the rest is left to the farms. */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 
@@ -98,6 +101,7 @@ public final class NoticeCodec {
     notice
         .configurations()
         .forEach((farm, digest) -> named(to, CONFIGURATION, farm, shortened(digest)));
+    notice.parts().forEach(part -> named(to, PART, part, new byte[0]));
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
@@ -186,6 +190,7 @@ public final class NoticeCodec {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     SortedMap<Integer, Bytes> services = new TreeMap<>();
     MemberReadiness readiness = null;
+    SortedSet<String> parts = new TreeSet<>();
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -218,6 +223,7 @@ public final class NoticeCodec {
         }
         case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
         case READINESS -> readiness = ReadinessCodec.decode(body);
+        case PART -> parts.add(name(body));
         default -> {
           // A newer release says more than this one knows.
         }
@@ -240,7 +246,8 @@ public final class NoticeCodec {
         reads,
         maintenance,
         services,
-        readiness == null ? health.toReadiness() : readiness);
+        readiness == null ? health.toReadiness() : readiness,
+        parts);
   }
 
   /** A scope of a kind that this release does not know is passed over. */

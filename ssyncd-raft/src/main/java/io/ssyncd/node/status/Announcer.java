@@ -17,11 +17,14 @@ import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.vip.Traffic;
 import io.ssyncd.session.Bytes;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Publishes this member's {@link Notice} when it has changed. It runs on the node's thread. */
@@ -80,7 +83,8 @@ public final class Announcer {
             gate.reads(),
             maintenance(),
             services.notices(),
-            readiness));
+            readiness,
+            optionalParts()));
   }
 
   /**
@@ -110,7 +114,8 @@ public final class Announcer {
             notice.reads(),
             notice.maintenance(),
             notice.services(),
-            readiness));
+            readiness,
+            notice.parts()));
   }
 
   private synchronized void publish(Notice notice) {
@@ -120,6 +125,14 @@ public final class Announcer {
       published = encoded;
       raft.publish(encoded);
     }
+  }
+
+  private Set<String> optionalParts() {
+    return feeds.all().stream()
+        .flatMap(local -> local.optionalParts().entrySet().stream())
+        .filter(Map.Entry::getValue)
+        .map(Map.Entry::getKey)
+        .collect(Collectors.toSet());
   }
 
   private SortedMap<String, String> configurations() {

@@ -23,6 +23,7 @@ import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -145,10 +146,22 @@ public final class ReadinessMonitor {
               config.promotion().drawsAddress(),
               inputs.vip().get().holds(),
               inputs.marker());
-      subjects.put(
-          Subjects.of(feed),
-          local.readiness().evaluate(setup, inputs.table(), local.records(counts), nowNanos));
+      Readiness own =
+          local.readiness().evaluate(setup, inputs.table(), local.records(counts), nowNanos);
+      subjects.put(Subjects.of(feed), own.worse(missingParts(local)));
     }
+  }
+
+  private Readiness missingParts(LocalFeed local) {
+    for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalParts()).entrySet()) {
+      Optional<String> other =
+          part.getValue() ? Optional.empty() : inputs.members().otherWithPart(part.getKey());
+      if (other.isPresent()) {
+        return Readiness.unavailable(
+            "it lacks %s, which %s has".formatted(part.getKey(), other.get()));
+      }
+    }
+    return Readiness.READY;
   }
 
   /** A voter that this member cannot reach may leave it without a quorum when the leader fails. */

@@ -1,6 +1,10 @@
 package io.ssyncd.sink.nft;
 
+import io.ssyncd.source.nft.TableRules;
 import java.io.IOException;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -18,8 +22,28 @@ final class Forwarding {
     this.net = net;
   }
 
+  /**
+   * Returns whether the rules send packets of that family to other hosts while forwarding is off.
+   */
+  boolean blocks(TableRules rules, boolean ipv6) throws IOException {
+    return (ipv6 ? rules.dnat6() : rules.dnat4())
+        && !isOn(ipv6)
+        && !areLocal(rules.backends(), ipv6);
+  }
+
+  private static boolean areLocal(Set<InetAddress> backends, boolean ipv6) throws IOException {
+    for (InetAddress backend : backends) {
+      if (backend instanceof Inet6Address == ipv6
+          && !backend.isLoopbackAddress()
+          && NetworkInterface.getByInetAddress(backend) == null) {
+        return false;
+      }
+    }
+    return !backends.isEmpty();
+  }
+
   /** Returns whether packets of that family are forwarded from at least one interface. */
-  boolean isOn(boolean ipv6) throws IOException {
+  private boolean isOn(boolean ipv6) throws IOException {
     Path conf = net.resolve(ipv6 ? "ipv6/conf" : "ipv4/conf");
     if (isSet(conf.resolve("all/forwarding"))) {
       return true;

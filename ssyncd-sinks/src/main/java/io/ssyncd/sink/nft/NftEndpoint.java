@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -33,6 +34,7 @@ public final class NftEndpoint implements Endpoint {
   private final NftSource source;
   private final SharedMaps maps;
   private final NftSink sink;
+  private final NftReadiness check;
   private final ReadinessPoller readiness;
 
   /** The maps of the running kernel. */
@@ -46,7 +48,7 @@ public final class NftEndpoint implements Endpoint {
     WrittenMaps written = new WrittenMaps(maps);
     this.source = new NftSource(config, opener, written::isAnew, written::record);
     this.sink = new NftSink(config, maps, written, source::has);
-    NftReadiness check =
+    this.check =
         new NftReadiness(
             config,
             opener,
@@ -73,6 +75,11 @@ public final class NftEndpoint implements Endpoint {
   @Override
   public Optional<Readiness> readiness(TableView table) {
     return Optional.of(readiness.get(table));
+  }
+
+  @Override
+  public Map<String, Boolean> optionalParts() {
+    return check.optionalParts();
   }
 
   @Override

@@ -34,10 +34,10 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
       }
       for (String table : farmTables(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
-        if (rules != null && rules.dnat4() && !forwarding.isOn(false)) {
+        if (rules != null && forwarding.blocks(rules, false)) {
           all.add(notForwarded(table, "IPv4", "net.ipv4.ip_forward"));
         }
-        if (rules != null && rules.dnat6() && !forwarding.isOn(true)) {
+        if (rules != null && forwarding.blocks(rules, true)) {
           all.add(notForwarded(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }

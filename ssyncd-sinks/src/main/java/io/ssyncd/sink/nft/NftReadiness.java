@@ -51,6 +51,7 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private @Nullable NftMaps kernel;
   private boolean unreadable;
+  private volatile Map<String, Boolean> optionalParts = Map.of();
 
   // The ruleset as of this generation.
   private OptionalLong generation = OptionalLong.empty();
@@ -169,7 +170,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         held.contains(map.name())
             || (held.stream().noneMatch(other -> table(other).equals(table))
                 && !(ipv6 && active.dnat4()));
-    if (inUse && (ipv6 ? active.dnat6() : active.dnat4()) && !forwarding.isOn(ipv6)) {
+    if (inUse && forwarding.blocks(active, ipv6)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"
               .formatted(ipv6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward", table));
@@ -213,6 +214,23 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
     }
     generation = current;
+    Map<String, Boolean> parts = new HashMap<>();
+    rules.forEach(
+        (table, active) ->
+            active
+                .filter(its -> its.dnat4() || its.dnat6())
+                .ifPresent(
+                    its ->
+                        parts.put("a masquerade or snat rule in the table " + table, its.snat())));
+    optionalParts = Map.copyOf(parts);
+  }
+
+  /**
+   * Returns whether each farm has source NAT. Only the other members show whether it needs that,
+   * because backends may route their responses through the balancer. Any thread may call it.
+   */
+  Map<String, Boolean> optionalParts() {
+    return optionalParts;
   }
 
   /** Returns {@code FAMILY TABLE} of a map's name. */

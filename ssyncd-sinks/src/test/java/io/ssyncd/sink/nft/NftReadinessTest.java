@@ -152,6 +152,30 @@ class NftReadinessTest {
   }
 
   @Test
+  void needsNoForwardingIfAllBackendsAreLocal() throws Exception {
+    host.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
+    host.run("ip", "address", "add", "10.1.0.11/32", "dev", "lo");
+    assertThat(readiness().reason()).contains("net.ipv4.ip_forward");
+    host.run("ip", "address", "add", "10.1.0.12/32", "dev", "lo");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    host.run("nft", "add rule inet shop translate tcp dport 81 dnat ip to 10.1.0.11-10.1.0.20");
+    assertThat(readiness().reason()).contains("net.ipv4.ip_forward");
+  }
+
+  @Test
+  void reportsWhetherTheFarmHasSourceNat() throws Exception {
+    String part = "a masquerade or snat rule in the table inet shop";
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts()).isEqualTo(Map.of(part, true));
+    host.run("nft", "flush chain inet shop answers");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts()).isEqualTo(Map.of(part, false));
+    host.run("nft", "add rule inet shop answers snat ip to 10.1.0.1");
+    assertThat(readiness()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts()).isEqualTo(Map.of(part, true));
+  }
+
+  @Test
   void expectsMapsThatAreNamedInFullOrHaveRecords() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);

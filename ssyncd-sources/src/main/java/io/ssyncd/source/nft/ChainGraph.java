@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import java.net.InetAddress;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -18,6 +19,11 @@ final class ChainGraph {
     boolean hasRules;
     boolean dnat4;
     boolean dnat6;
+    boolean snat;
+    final Set<InetAddress> backends = new HashSet<>();
+
+    /** Whether it translates to an address that is not in {@link #backends}. */
+    boolean unknownBackends;
 
     /** Whether it has a verdict map whose elements are unknown, and so may jump to any chain. */
     boolean unknownTargets;
@@ -52,6 +58,9 @@ final class ChainGraph {
     Set<String> maps = new HashSet<>();
     boolean dnat4 = false;
     boolean dnat6 = false;
+    boolean snat = false;
+    Set<InetAddress> backends = new HashSet<>();
+    boolean unknownBackends = false;
     while (!pending.isEmpty()) {
       String name = pending.remove();
       Chain chain = chains.get(name);
@@ -59,9 +68,12 @@ final class ChainGraph {
         maps.addAll(chain.maps);
         dnat4 |= chain.dnat4;
         dnat6 |= chain.dnat6;
+        snat |= chain.snat;
+        backends.addAll(chain.backends);
+        unknownBackends |= chain.unknownBackends;
         pending.addAll(chain.unknownTargets ? chains.keySet() : chain.targets);
       }
     }
-    return new TableRules(maps, dnat4, dnat6, empty);
+    return new TableRules(maps, dnat4, dnat6, unknownBackends ? Set.of() : backends, snat, empty);
   }
 }

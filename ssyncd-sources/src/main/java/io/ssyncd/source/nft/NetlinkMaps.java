@@ -105,10 +105,10 @@ final class NetlinkMaps implements NftMaps {
     out.clear().begin(GET_RULE, Requests.DUMP, name.family(), 0);
     out.text(RuleMessages.TABLE, name.table()).end();
     dump(table, messages::rule);
-    for (String map : messages.verdictMaps()) {
+    for (String map : messages.neededMaps()) {
       out.clear();
       begin(GET_ELEMENTS, Requests.DUMP, new MapName(name.family(), name.table(), map)).end();
-      dump(table + " " + map, message -> messages.verdicts(map, message));
+      dump(table + " " + map, message -> messages.elements(map, message));
     }
     return Optional.of(messages.rules());
   }

@@ -1,13 +1,20 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.session.Bytes;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the netlink messages that describe one table, its chains, its rules and its verdict maps.
- * The numbers are those of the attribute enums in {@code nf_tables.h}.
+ * Reads the netlink messages that describe one table, its chains, its rules, and the maps that
+ * select a chain or a backend. The numbers are those of the attribute enums in {@code nf_tables.h}.
  */
 final class RuleMessages {
   /** The attribute with the table's name, in messages about tables, chains and rules alike. */
@@ -30,12 +37,16 @@ final class RuleMessages {
 
   private static final int LOOKUP_DESTINATION = 3;
   private static final int VERDICT_REGISTER = 0;
+  private static final int IMMEDIATE_DESTINATION = 1;
   private static final int IMMEDIATE_DATA = 2;
   private static final int ELEMENT_DATA = 2;
+  private static final int DATA_VALUE = 1;
   private static final int DATA_VERDICT = 2;
   private static final int VERDICT_CHAIN = 2;
   private static final int NAT_TYPE = 1;
   private static final int NAT_FAMILY = 2;
+  private static final int NAT_FIRST_ADDRESS = 3;
+  private static final int NAT_LAST_ADDRESS = 4;
   private static final int DNAT = 1;
   private static final int IPV4 = 2;
   private static final int IPV6 = 10;
@@ -43,8 +54,14 @@ final class RuleMessages {
   private final String table;
   private final ChainGraph graph = new ChainGraph();
 
-  /** For each verdict map, the chains that use it. */
-  private final Map<String, Set<ChainGraph.Chain>> verdictMaps = new HashMap<>();
+  /** For each map whose elements matter, the readers of an element's attributes. */
+  private final Map<String, List<Consumer<Attributes>>> elementReaders = new HashMap<>();
+
+  /** The source of each register, as far as the directly preceding expressions have set it. */
+  private final Map<Long, Operand> registers = new HashMap<>();
+
+  /** A constant, or else the result of a lookup in a map. */
+  private record Operand(Bytes constant, @Nullable String map) {}
 
   RuleMessages(String table) {
     this.table = table;
@@ -74,10 +91,13 @@ final class RuleMessages {
     }
     ChainGraph.Chain chain = graph.chain(message.attributes().text(RULE_CHAIN));
     chain.hasRules = true;
+    registers.clear();
     for (Attributes each = list.inner(); each.next(); ) {
+      String name = each.inner().text(EXPRESSION_NAME);
+      chain.snat |= name.equals("masq");
       Attributes data = each.inner();
       if (data.find(EXPRESSION_DATA)) {
-        expression(each.inner().text(EXPRESSION_NAME), data, chain);
+        expression(name, data, chain);
       }
     }
   }
@@ -85,42 +105,93 @@ final class RuleMessages {
   private void expression(String name, Attributes data, ChainGraph.Chain chain) {
     switch (name) {
       case "dynset" -> chain.maps.add(data.inner().text(SET));
-      case "lookup" -> {
-        String map = data.inner().text(SET);
-        chain.maps.add(map);
-        Attributes destination = data.inner();
-        if (destination.find(LOOKUP_DESTINATION) && destination.number() == VERDICT_REGISTER) {
-          verdictMaps.computeIfAbsent(map, unused -> new HashSet<>()).add(chain);
-        }
+      case "lookup" -> lookup(data, chain);
+      case "immediate" -> {
+        chain.targets.add(target(data.inner(), IMMEDIATE_DATA));
+        registers.put(
+            data.inner().number(IMMEDIATE_DESTINATION),
+            new Operand(value(data.inner(), IMMEDIATE_DATA), null));
       }
-      case "immediate" -> chain.targets.add(target(data.inner(), IMMEDIATE_DATA));
-      case "nat" -> {
-        if (data.inner().number(NAT_TYPE) == DNAT) {
-          long family = data.inner().number(NAT_FAMILY);
-          chain.dnat4 |= family != IPV6;
-          chain.dnat6 |= family != IPV4;
-        }
-      }
-      default -> {
-        // Other expressions neither use a session map nor lead to another chain.
-      }
+      case "nat" -> nat(data, chain);
+      default -> registers.clear(); // The expression may write to any register.
     }
   }
 
-  /** Returns the verdict maps of the rules read so far, including the anonymous ones. */
-  Set<String> verdictMaps() {
-    return verdictMaps.keySet();
+  private void lookup(Attributes data, ChainGraph.Chain chain) {
+    String map = data.inner().text(SET);
+    chain.maps.add(map);
+    Attributes destination = data.inner();
+    if (!destination.find(LOOKUP_DESTINATION)) {
+      return;
+    }
+    if (destination.number() == VERDICT_REGISTER) {
+      readElements(map, element -> chain.targets.add(target(element, ELEMENT_DATA)));
+    } else {
+      registers.put(destination.number(), new Operand(Bytes.EMPTY, map));
+    }
   }
 
-  /** Reads a message with elements of one of the {@link #verdictMaps}. */
-  void verdicts(String map, Messages message) {
+  private void nat(Attributes data, ChainGraph.Chain chain) {
+    if (data.inner().number(NAT_TYPE) != DNAT) {
+      chain.snat = true;
+      return;
+    }
+    long family = data.inner().number(NAT_FAMILY);
+    chain.dnat4 |= family != IPV6;
+    chain.dnat6 |= family != IPV4;
+    long register = data.inner().number(NAT_FIRST_ADDRESS);
+    Operand address = registers.get(register);
+    int length = family == IPV6 ? 16 : 4;
+    if (address == null || data.inner().number(NAT_LAST_ADDRESS) != register) {
+      chain.unknownBackends = true;
+    } else if (address.map() == null) {
+      addBackend(chain, address.constant(), length);
+    } else {
+      readElements(
+          address.map(), element -> addBackend(chain, value(element, ELEMENT_DATA), length));
+    }
+  }
+
+  /** The address is the start of the value; a port may follow it. */
+  private static void addBackend(ChainGraph.Chain chain, Bytes value, int length) {
+    if (value.length() == 0) {
+      return; // The end of an interval has no value.
+    }
+    try {
+      chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), length)));
+    } catch (UnknownHostException e) {
+      throw new AssertionError("An address has 4 or 16 bytes.", e);
+    }
+  }
+
+  private void readElements(String map, Consumer<Attributes> reader) {
+    elementReaders.computeIfAbsent(map, unused -> new ArrayList<>()).add(reader);
+  }
+
+  /** Returns the maps, named or anonymous, whose elements the rules read so far depend on. */
+  Set<String> neededMaps() {
+    return elementReaders.keySet();
+  }
+
+  /** Reads a message with elements of one of the {@link #neededMaps}. */
+  void elements(String map, Messages message) {
     Attributes list = message.attributes();
     if (list.find(Elements.LIST)) {
       for (Attributes each = list.inner(); each.next(); ) {
-        String target = target(each.inner(), ELEMENT_DATA);
-        verdictMaps.getOrDefault(map, Set.of()).forEach(chain -> chain.targets.add(target));
+        for (Consumer<Attributes> reader : elementReaders.getOrDefault(map, List.of())) {
+          reader.accept(each.inner());
+        }
       }
     }
+  }
+
+  /** Returns the bytes of a data attribute, or none if it is a verdict. */
+  private static Bytes value(Attributes in, int dataAttribute) {
+    if (!in.find(dataAttribute)) {
+      return Bytes.EMPTY;
+    }
+    Attributes data = in.inner();
+    return data.find(DATA_VALUE) ? data.bytes() : Bytes.EMPTY;
   }
 
   /** Returns the chain that a jump or goto names, or an empty string for any other data. */

@@ -11,6 +11,8 @@ final class RuleText {
   private static final Pattern MAP = Pattern.compile("@([^\\s,]+)");
   private static final Pattern TARGET = Pattern.compile("\\b(?:jump|goto) ([^\\s,]+)");
   private static final Pattern DNAT = Pattern.compile("(?<!status )\\bdnat (ip6? )?");
+  private static final Pattern SNAT =
+      Pattern.compile("(?<![\\w@-]|status |jump |goto )(snat|masquerade)(\\s|$)");
   private static final Pattern QUOTED = Pattern.compile("\"[^\"]*\"");
 
   private final String family;
@@ -46,9 +48,11 @@ final class RuleText {
     MAP.matcher(text).results().forEach(found -> in.maps.add(found.group(1)));
     TARGET.matcher(text).results().forEach(found -> in.targets.add(found.group(1)));
     in.unknownTargets |= text.contains("vmap @"); // The option -t omits the elements.
+    in.snat |= SNAT.matcher(text).find();
     Matcher dnat = DNAT.matcher(text);
     if (dnat.find()) {
       String of = dnat.group(1) == null ? family : dnat.group(1).strip();
+      in.unknownBackends = true;
       in.dnat4 |= !of.equals("ip6");
       in.dnat6 |= !of.equals("ip");
     }

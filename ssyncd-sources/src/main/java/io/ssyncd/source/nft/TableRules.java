@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import java.net.InetAddress;
 import java.util.Set;
 
 /**
@@ -9,13 +10,21 @@ import java.util.Set;
  * @param usedMaps the maps and sets that active rules read or update, without family and table
  * @param dnat4 whether an active rule translates the destination of IPv4 packets
  * @param dnat6 the same for IPv6
+ * @param backends the addresses that those rules translate to; empty if any of them is unknown
+ * @param snat whether an active rule translates the source address, as {@code masquerade} does
  * @param emptyDnatChains the chains of type nat at the prerouting hook that contain no rule
  */
 public record TableRules(
-    Set<String> usedMaps, boolean dnat4, boolean dnat6, Set<String> emptyDnatChains) {
+    Set<String> usedMaps,
+    boolean dnat4,
+    boolean dnat6,
+    Set<InetAddress> backends,
+    boolean snat,
+    Set<String> emptyDnatChains) {
 
   public TableRules {
     usedMaps = Set.copyOf(usedMaps);
+    backends = Set.copyOf(backends);
     emptyDnatChains = Set.copyOf(emptyDnatChains);
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.NetworkNamespace;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -26,14 +27,18 @@ class TableRulesTest {
             chain in { type filter hook prerouting priority 0; ct status dnat accept; goto farm; }
             chain six { type nat hook prerouting priority 0; dnat ip6 to 2001:db8::1; }
             chain empty { type nat hook prerouting priority 1; }
+            chain out { type nat hook postrouting priority 0; masquerade; }
           }
           table inet other {
             chain orphan { type nat hook prerouting priority 0; dnat ip to 10.0.0.1; }
           }
           """);
       for (NftMaps maps : List.of(netlink, program)) {
+        Set<InetAddress> backends =
+            maps == netlink ? Set.of(InetAddress.getByName("2001:db8::1")) : Set.of();
         assertThat(maps.rules("inet shop"))
-            .contains(new TableRules(Set.of("used"), false, true, Set.of("empty")));
+            .contains(new TableRules(Set.of("used"), false, true, backends, true, Set.of("empty")));
+        assertThat(maps.rules("inet other").orElseThrow().snat()).isFalse();
       }
       host.run("nft", "add table inet shop { flags dormant; }");
       for (NftMaps maps : List.of(netlink, program)) {

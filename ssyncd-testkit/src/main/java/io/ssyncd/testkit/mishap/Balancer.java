@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 
 /**
  * One balancer: a network namespace with its rules, Pound, keepalived and ssyncd. Used by one
@@ -143,6 +144,7 @@ final class Balancer implements AutoCloseable {
   /** Ends keepalived with SIGTERM, so it releases the VIP. */
   void stopKeepalived() {
     if (keepalivedRuns) {
+      keepalivedProcesses().forEach(Signals::resume); // systemd also sends SIGCONT.
       keepalived.stop();
       keepalivedRuns = false;
     }
@@ -152,6 +154,12 @@ final class Balancer implements AutoCloseable {
   void killKeepalived() {
     keepalived.close();
     keepalivedRuns = false;
+  }
+
+  List<ProcessHandle> keepalivedProcesses() {
+    return keepalivedRuns
+        ? keepalived.pids().stream().flatMap(pid -> ProcessHandle.of(pid).stream()).toList()
+        : List.of();
   }
 
   void reloadKeepalived() {

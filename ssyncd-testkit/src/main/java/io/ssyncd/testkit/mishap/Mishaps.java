@@ -47,6 +47,7 @@ final class Mishaps {
         lasting("nft-rules-deleted", at -> flushNft(at, "table inet shop"), loadNft),
         passing("nft-map-flushed", at -> flushNft(at, "map inet shop clients4")),
         lasting("nft-backends-flushed", at -> flushNft(at, "set inet shop backends"), loadNft),
+        lasting("nft-masquerade-deleted", at -> flushNft(at, "chain inet shop answers"), loadNft),
         passing("nft-rules-reloaded", loadNft),
         passing(
             "nft-restarted",
@@ -182,6 +183,10 @@ final class Mishaps {
     return List.of(
         lasting("keepalived-stopped", at -> at.balancer().stopKeepalived(), start),
         lasting("keepalived-killed", at -> at.balancer().killKeepalived(), start),
+        lasting(
+            "keepalived-hung",
+            at -> at.balancer().keepalivedProcesses().forEach(Signals::suspend),
+            at -> at.balancer().keepalivedProcesses().forEach(Signals::resume)),
         passing(
             "keepalived-restarted",
             at -> {
