@@ -5,30 +5,24 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.Mirror;
 import io.ssyncd.source.pound.PoundTime;
+import io.ssyncd.source.pound.SentSessions;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What a Pound holds: what its last dump had and what it told since, and what was written after
  * that dump, of which it tells nothing. So not every write needs a dump, which costs as much as the
- * table is long. The sink's, but for {@link #gone} and {@link #by}.
+ * table is long. Only the writing thread uses it, except for {@link #by}.
  */
 final class HeldSessions {
-  /** A dump takes a fortieth of the time that Pound needs to be written the same sessions. */
-  private static final int HELD_FOR_ONE_WRITTEN = 4;
-
-  /** Of so many a dump costs nothing. */
-  private static final int FEW = 1_000;
-
   private final Mirror mirror;
   private final PoundTime time;
-  private final Map<HttpKey, HttpSession> written = new ConcurrentHashMap<>();
+  private final SentSessions written;
   private volatile @Nullable Dump dump;
 
-  HeldSessions(Mirror mirror, PoundTime time) {
+  HeldSessions(Mirror mirror, SentSessions written, PoundTime time) {
+    this.written = written;
     this.mirror = mirror;
     this.time = time;
   }
@@ -45,16 +39,13 @@ final class HeldSessions {
     }
     dump = last;
     List<HttpKey> missing = new ArrayList<>();
-    // One by one: more may be sent meanwhile.
-    written
-        .values()
-        .removeIf(
-            session -> {
-              if (!isThere(session, mirror, last)) {
-                missing.add(session.key());
-              }
-              return true;
-            });
+    written.removeIf(
+        session -> {
+          if (!isThere(session, mirror, last)) {
+            missing.add(session.key());
+          }
+          return true;
+        });
     return missing;
   }
 
@@ -74,38 +65,26 @@ final class HeldSessions {
     return held == null ? null : time.withPoundAge(held);
   }
 
-  /** The session of that key that was sent since the last dump; null if none was. Any thread. */
-  @Nullable HttpSession sent(HttpKey key) {
-    return written.get(key);
-  }
-
   /** How many there are. */
   int size() {
     Dump last = dump;
     if (last == null) {
       return 0;
     }
-    long beside = written.keySet().stream().filter(key -> mirror.get(key, last) == null).count();
-    return mirror.size(last) + (int) beside;
+    int size = mirror.size(last);
+    for (HttpKey key : written.keys()) {
+      size += mirror.get(key, last) == null ? 1 : 0;
+    }
+    return size;
   }
 
   /** These are about to be sent. */
   void sending(List<HttpSession> sessions) {
-    sessions.forEach(session -> written.put(session.key(), session));
+    written.add(sessions);
   }
 
   /** They were not, or nobody knows. */
   void notSent(List<HttpSession> sessions) {
     sessions.forEach(session -> written.remove(session.key()));
-  }
-
-  /** Pound dropped it. From the thread that reads Pound. */
-  void gone(HttpKey key) {
-    written.remove(key);
-  }
-
-  /** Whether so many were written since the dump that the next one costs little beside that. */
-  boolean isDumpDue() {
-    return (long) written.size() * HELD_FOR_ONE_WRITTEN + FEW >= mirror.size();
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
@@ -20,6 +21,7 @@ import io.ssyncd.source.pound.PoundConnection;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundctlTool;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -72,6 +74,9 @@ public final class PoundSink implements SessionSink {
   private final ReentrantLock writing = new ReentrantLock();
   private final CatchUpDump catchUp;
 
+  /** The live table of the last routine write; null before the first. */
+  private volatile @Nullable TableView lastTable;
+
   /** What Pound had that the cluster did not know, when all was looked at last. */
   private long extra;
 
@@ -97,17 +102,28 @@ public final class PoundSink implements SessionSink {
     this.tool = tool.map(found -> new PoundctlReadBack(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new ChangedSessions(link.config().farm());
-    this.held = new HeldSessions(link.mirror(), link.time());
+    this.held = new HeldSessions(link.mirror(), link.sent(), link.time());
     this.afterwards = new PromotionReadBack(link, feed, this::goBy);
     this.writer = new SessionWriter(feed, held, link.time());
     this.catchUp = new CatchUpDump(link, writing);
     link.whenGone(this::gone);
-    link.lookUpSent(held::sent);
   }
 
+  /**
+   * Queues a deleted session for the next write, unless it has expired in the cluster too. One
+   * sweep deletes a minute's worth of sessions, and comparing those would use up the writes' CPU
+   * budget.
+   */
   private void gone(HttpKey key) {
-    held.gone(key);
-    changed.add(key);
+    TableView table = lastTable;
+    PoundFarm farm = link.farm().running();
+    long nowMs = link.config().clock().clusterMillis();
+    if (table == null
+        || farm == null
+        || ChangedSessions.records(Set.of(key), table, farm).stream()
+            .anyMatch(record -> farm.refusal((HttpSession) record, nowMs) != Reason.EXPIRED)) {
+      changed.add(key);
+    }
   }
 
   /** What was written before that dump and is not in it is to be looked at again. */
@@ -141,6 +157,9 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     if (!order.wants(scope)) {
       return List.of();
+    }
+    if (order.routine()) {
+      lastTable = order.table();
     }
     PoundConnection pound = beginWrite();
     try {
@@ -303,7 +322,7 @@ public final class PoundSink implements SessionSink {
       }
     } else if (order.serving()) {
       tally.applied(wanted.size());
-    } else if (!wanted.isEmpty() && order.routine() && !held.isDumpDue()) {
+    } else if (!wanted.isEmpty() && order.routine() && !link.isReadBackDue()) {
       tally.applied(wanted.size());
       if (order.fence().holds()) {
         pound.nothingMissed();

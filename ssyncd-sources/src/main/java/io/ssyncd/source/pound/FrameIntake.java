@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class FrameIntake {
   private final Mirror mirror;
+  private final SentSessions sent;
+  private final ReadBackSchedule readBack = new ReadBackSchedule();
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTime time;
@@ -25,8 +27,9 @@ final class FrameIntake {
   private final AtomicLong traffic = new AtomicLong();
   private final AtomicLong global = new AtomicLong();
 
-  FrameIntake(Mirror mirror, FarmFile farm, HostClock clock, PoundTime time) {
+  FrameIntake(Mirror mirror, SentSessions sent, FarmFile farm, HostClock clock, PoundTime time) {
     this.mirror = mirror;
+    this.sent = sent;
     this.farm = farm;
     this.clock = clock;
     this.time = time;
@@ -49,7 +52,12 @@ final class FrameIntake {
 
   /** The number of a dump that is about to be asked for; what is told from now on carries it. */
   long nextGeneration() {
+    readBack.dumpRequested();
     return generation.incrementAndGet();
+  }
+
+  boolean isReadBackDue() {
+    return readBack.isDue(mirror.size(), sent.size(), System.nanoTime());
   }
 
   /** How many frames came. */
@@ -129,8 +137,23 @@ final class FrameIntake {
       return;
     }
     if (!Canary.is(key)) {
-      listener.deleted(key, mirror.remove(key));
+      Mirrored reported = mirror.remove(key);
+      listener.deleted(key, reported);
+      classifyDeletion(reported == null ? null : reported.session(), sent.remove(key));
       gone(key);
     }
+  }
+
+  /** An unknown session counts as expired, because expired ones are pruned from {@link #sent}. */
+  private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
+    if (isUnexpired(reported) || isUnexpired(written)) {
+      readBack.deletedEarly();
+    } else {
+      readBack.expired(System.nanoTime());
+    }
+  }
+
+  private boolean isUnexpired(@Nullable HttpSession session) {
+    return session != null && !farm.expired(session, clock);
   }
 }

@@ -191,6 +191,12 @@ public final class Mirror {
     return gone;
   }
 
+  synchronized void removeIfUnchanged(HttpSession session) {
+    if (session.equals(get(session.key()))) {
+      Mirrored unused = remove(session.key());
+    }
+  }
+
   /**
    * Takes out what was last seen before {@code generation} and passes the test.
    *

@@ -14,7 +14,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +34,7 @@ public final class PoundLink implements AutoCloseable {
   private final Executor executor;
   private final PeerOwner owner;
   private final Mirror mirror;
+  private final SentSessions sent;
   private final PoundTime time;
   private final FrameIntake frames;
   private final Thread reader;
@@ -44,7 +44,6 @@ public final class PoundLink implements AutoCloseable {
   private final LinkHealth health;
   private final DeafVerdict deaf;
   private volatile LinkListener listener = LinkListener.NONE;
-  private volatile Function<HttpKey, @Nullable HttpSession> sent = key -> null;
   private volatile Path path;
   private volatile boolean closing;
   private volatile @Nullable PoundConnection connection;
@@ -66,7 +65,8 @@ public final class PoundLink implements AutoCloseable {
     this.deaf = new DeafVerdict(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTime(config.clock(), farm);
-    this.frames = new FrameIntake(mirror, farm, config.clock(), time);
+    this.sent = new SentSessions(config, each -> farm.expired(each, config.clock()), this::later);
+    this.frames = new FrameIntake(mirror, sent, farm, config.clock(), time);
     this.reader = new Thread(this::read, "pound-" + config.farm());
     this.reader.setDaemon(true);
   }
@@ -202,14 +202,14 @@ public final class PoundLink implements AutoCloseable {
     frames.whenGone(by);
   }
 
-  /** The sink supplies the sessions that it sent since the last dump. The lookup must not block. */
-  public void lookUpSent(Function<HttpKey, @Nullable HttpSession> lookup) {
-    sent = lookup;
+  /** Returns the sessions that the sink has sent since the last dump. */
+  public SentSessions sent() {
+    return sent;
   }
 
-  /** The session of that key that was sent since the last dump; null if none was. */
-  @Nullable HttpSession sent(HttpKey key) {
-    return sent.apply(key);
+  /** Returns whether a standby's routine write should now be verified by a dump. */
+  public boolean isReadBackDue() {
+    return isUnwritten() || frames.isReadBackDue();
   }
 
   /** Who hears of what happens; one at most. */
@@ -353,7 +353,10 @@ public final class PoundLink implements AutoCloseable {
           mirror.removeOlder(
               dump.generation(),
               session -> dump.end() == Dump.End.MARKER || farm.expired(session, config.clock()));
-      absent.forEach(session -> frames.gone(session.session().key()));
+      for (Mirrored session : absent) {
+        HttpSession unused = sent.remove(session.session().key());
+        frames.gone(session.session().key());
+      }
     }
     listener.dumped(dump, absent);
   }

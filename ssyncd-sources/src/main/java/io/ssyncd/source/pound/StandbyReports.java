@@ -41,7 +41,7 @@ final class StandbyReports {
     if (dumping && (isSame(session, mirrored.previous()) || !isOfThisRun(session))) {
       return;
     }
-    HttpSession sent = link.sent(session.key());
+    HttpSession sent = link.sent().get(session.key());
     HttpSession named = naming.session(session).orElse(null);
     if (named == null || (dumping && isSame(session, sent))) {
       return;

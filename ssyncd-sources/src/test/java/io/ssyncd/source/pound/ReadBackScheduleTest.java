@@ -1,0 +1,36 @@
+package io.ssyncd.source.pound;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class ReadBackScheduleTest {
+  private static final long SECOND = 1_000_000_000L;
+
+  private final ReadBackSchedule schedule = new ReadBackSchedule();
+
+  @Test
+  void aSmallFarmIsDumpedAfterAQuarterOfItWasSent() {
+    assertThat(schedule.isDue(500, 1, 0)).isTrue();
+    assertThat(schedule.isDue(10_000, 100, 0)).isFalse();
+    assertThat(schedule.isDue(10_000, 2_500, 0)).isTrue();
+  }
+
+  @Test
+  void aLargeFarmIsDumpedOnlyAfterPoundDeletedASessionEarly() {
+    assertThat(schedule.isDue(1_000, 500_000, 0)).isFalse();
+    schedule.deletedEarly();
+    assertThat(schedule.isDue(100_000, 1, 0)).isTrue();
+    schedule.dumpRequested();
+    assertThat(schedule.isDue(100_000, 1, 0)).isFalse();
+  }
+
+  @Test
+  void noDumpStartsWhileTheNextSweepIsExpected() {
+    schedule.expired(0);
+    assertThat(schedule.isDue(500, 1, 50 * SECOND)).isTrue();
+    assertThat(schedule.isDue(500, 1, 60 * SECOND)).isFalse();
+    assertThat(schedule.isDue(500, 1, 119 * SECOND)).isFalse();
+    assertThat(schedule.isDue(500, 1, 130 * SECOND)).isTrue();
+  }
+}
