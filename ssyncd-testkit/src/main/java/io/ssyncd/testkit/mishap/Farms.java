@@ -53,14 +53,21 @@ final class Farms {
     return pound(BACKENDS);
   }
 
-  /** Pound's farm with other backends, or with the same backends in another order. */
+  /**
+   * Pound's farm whose tracked service has other backends, or with the same backends in another
+   * order.
+   */
   static Farm pound(List<String> addresses) {
     List<Farm.Backend> backends =
         addresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
+    // With one backend, Pound keeps its backend connections open. Opening one for each request
+    // would take a third of a core from the balancers, which share the host with the clients.
+    List<Farm.Backend> bulk =
+        List.of(Farm.Backend.of(BACKENDS.get(BACKENDS.size() - 1), BACKEND_PORT));
     List<Farm.Service> services =
         List.of(
             service("web", TRACKED_PATH, TTL_SECONDS, backends),
-            service("bulk", BULK_PATH, BULK_TTL_SECONDS, backends));
+            service("bulk", BULK_PATH, BULK_TTL_SECONDS, bulk));
     return new Farm(NAME, List.of(new Farm.Listener("0.0.0.0", Kind.HTTP.port(), services)));
   }
 
