@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +62,9 @@ public final class PoundSink implements SessionSink {
   /** The same of each write of many. */
   private static final int ROUTINE_REFRESHES = 100;
 
+  /** Rewriting this many sessions would use much of the second that a takeover may take. */
+  private static final int MANY_LOST = 2_000;
+
   private final PoundLink link;
   private final Feed feed;
   private final Scope scope;
@@ -74,8 +78,11 @@ public final class PoundSink implements SessionSink {
   private final ReentrantLock writing = new ReentrantLock();
   private final CatchUpDump catchUp;
 
-  /** The live table of the last routine write; null before the first. */
-  private volatile @Nullable TableView lastTable;
+  /** The live table while the last write was a standby's; otherwise null. */
+  private volatile @Nullable TableView standbyTable;
+
+  /** The number of replicated sessions that Pound has lost since the last write began. */
+  private final AtomicInteger lost = new AtomicInteger();
 
   /** What Pound had that the cluster did not know, when all was looked at last. */
   private long extra;
@@ -115,20 +122,25 @@ public final class PoundSink implements SessionSink {
    * budget.
    */
   private void gone(HttpKey key) {
-    TableView table = lastTable;
+    TableView table = standbyTable;
     PoundFarm farm = link.farm().running();
     long nowMs = link.config().clock().clusterMillis();
     if (table == null
         || farm == null
         || ChangedSessions.records(Set.of(key), table, farm).stream()
             .anyMatch(record -> farm.refusal((HttpSession) record, nowMs) != Reason.EXPIRED)) {
-      changed.add(key);
+      markLost(key);
     }
+  }
+
+  private void markLost(HttpKey key) {
+    changed.add(key);
+    lost.incrementAndGet();
   }
 
   /** What was written before that dump and is not in it is to be looked at again. */
   private void goBy(Dump dump) {
-    held.by(dump).forEach(changed::add);
+    held.by(dump).forEach(this::gone);
   }
 
   @Override
@@ -158,8 +170,8 @@ public final class PoundSink implements SessionSink {
     if (!order.wants(scope)) {
       return List.of();
     }
-    if (order.routine()) {
-      lastTable = order.table();
+    if (!order.dryRun()) {
+      standbyTable = order.routine() ? order.table() : null;
     }
     PoundConnection pound = beginWrite();
     try {
@@ -235,6 +247,7 @@ public final class PoundSink implements SessionSink {
       long clockErrorMs = link.time().errorMs();
       boolean afterClockStep = link.time().needsRewrite();
       boolean some = (order.routine() || order.promotion()) && !link.isUnwritten();
+      lost.set(0);
       Set<HttpKey> taken = changed.take();
       boolean done = false;
       try {
@@ -249,6 +262,9 @@ public final class PoundSink implements SessionSink {
           changed.giveBack(some ? taken : null);
         }
       }
+    }
+    if (order.routine()) {
+      link.sent().pruneIfDue();
     }
     if (farm != null) {
       maintain(farm, order, tally);
@@ -447,10 +463,11 @@ public final class PoundSink implements SessionSink {
     return link.isUnwritten();
   }
 
-  /** A Pound that was restarted. */
+  /** Reports a Pound that was restarted, and a standby's Pound that has lost many sessions. */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() ? Set.of(scope) : Set.of();
+    boolean lostMany = standbyTable != null && lost.get() >= MANY_LOST;
+    return isUnwritten() || lostMany ? Set.of(scope) : Set.of();
   }
 
   @Override

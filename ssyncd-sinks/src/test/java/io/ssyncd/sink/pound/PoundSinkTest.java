@@ -92,6 +92,27 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
+  void aStandbysPoundThatLostManySessionsCountsAsEmptiedUntilItIsWritten() throws Exception {
+    PoundStandIn pound = pound();
+    PoundEndpoint endpoint = endpoint();
+    live(endpoint);
+    int count = 2_000;
+    for (int i = 0; i < count; i++) {
+      commit(endpoint, session(0, 0, 0, "k" + i, 1));
+    }
+    endpoint.sink().write(ROUTINE.apply(table));
+    assertThat(endpoint.sink().emptied()).isEmpty();
+
+    for (int i = 0; i < count; i++) {
+      pound.delete(0, 0, key("k" + i));
+    }
+    within().until(() -> !endpoint.sink().emptied().isEmpty());
+
+    assertThat(endpoint.sink().write(ROUTINE.apply(table)).get(0).applied()).isEqualTo(count);
+    assertThat(endpoint.sink().emptied()).isEmpty();
+  }
+
+  @Test
   void aPromotionWritesWhatChangedAndIsReadBackAfterwards() throws Exception {
     PoundStandIn pound = pound();
     PoundEndpoint endpoint = endpoint();

@@ -191,7 +191,18 @@ public final class Mirror {
     return gone;
   }
 
-  synchronized void removeIfUnchanged(HttpSession session) {
+  /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
+  void removeIf(Predicate<HttpSession> test) {
+    PackedView.Cursor each = view().cursor();
+    while (each.next()) {
+      HttpSession session = read(each).session();
+      if (test.test(session)) {
+        removeIfUnchanged(session);
+      }
+    }
+  }
+
+  private synchronized void removeIfUnchanged(HttpSession session) {
     if (session.equals(get(session.key()))) {
       Mirrored unused = remove(session.key());
     }

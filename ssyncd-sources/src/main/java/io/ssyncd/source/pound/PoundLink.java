@@ -65,7 +65,8 @@ public final class PoundLink implements AutoCloseable {
     this.deaf = new DeafVerdict(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTime(config.clock(), farm);
-    this.sent = new SentSessions(config, each -> farm.expired(each, config.clock()), this::later);
+    this.sent =
+        new SentSessions(config, mirror, each -> farm.expired(each, config.clock()), this::later);
     this.frames = new FrameIntake(mirror, sent, farm, config.clock(), time);
     this.reader = new Thread(this::read, "pound-" + config.farm());
     this.reader.setDaemon(true);
@@ -209,7 +210,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Returns whether a standby's routine write should now be verified by a dump. */
   public boolean isReadBackDue() {
-    return isUnwritten() || frames.isReadBackDue();
+    return isUnwritten() || sent.isFull() || frames.isReadBackDue();
   }
 
   /** Who hears of what happens; one at most. */

@@ -52,13 +52,12 @@ final class ReadBackSchedule {
    * @param sent the number of sessions that were sent since the last dump
    */
   synchronized boolean isDue(int reported, int sent, long nowNanos) {
-    if (sweepNanos != null
-        && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()
-        && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos()) {
-      return false;
-    }
-    return lostSessions
-        || (reported + sent <= MAX_ROUTINELY_DUMPED
-            && (long) sent * HELD_PER_SENT + FEW >= reported);
+    boolean sweepExpected =
+        sweepNanos != null
+            && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()
+            && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos();
+    boolean cheap =
+        reported + sent <= MAX_ROUTINELY_DUMPED && (long) sent * HELD_PER_SENT + FEW >= reported;
+    return lostSessions || (cheap && !sweepExpected);
   }
 }

@@ -13,36 +13,56 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe. Programs outside ssyncd should not use this class.
  */
 public final class SentSessions {
-  private static final int MIN_PRUNED_SIZE = 10_000;
+  private static final int MIN_ADDED_PER_PRUNING = 10_000;
 
   private final Mirror sessions;
+  private final Mirror reported;
   private final Predicate<HttpSession> expired;
   private final Executor background;
 
-  /** Only the writing thread reads this. It is at its maximum while a pruning is pending. */
-  private volatile int pruneAtSize = MIN_PRUNED_SIZE;
+  /** Owned by the writing thread. */
+  private long addedSincePruning;
 
-  SentSessions(PoundLinkConfig config, Predicate<HttpSession> expired, Executor background) {
-    this.sessions = new Mirror(config.farm(), config.maxSessions());
+  SentSessions(
+      PoundLinkConfig config,
+      Mirror reported,
+      Predicate<HttpSession> expired,
+      Executor background) {
+    // Expired sessions take room until they are pruned.
+    long bound = 2L * (config.maxSessions() + (long) MIN_ADDED_PER_PRUNING);
+    this.sessions = new Mirror(config.farm(), (int) Math.min(Integer.MAX_VALUE, bound));
+    this.reported = reported;
     this.expired = expired;
     this.background = background;
   }
 
-  /** Adds sessions that are about to be sent. For one thread at a time. */
+  /** Adds sessions that are about to be sent. For the writing thread. */
   public void add(List<HttpSession> sent) {
     for (HttpSession session : sent) {
       Mirrored unused = sessions.put(session, 0);
     }
-    // While Pound is written, it does not report most of the sessions that it expires.
-    if (sessions.size() >= pruneAtSize) {
-      pruneAtSize = Integer.MAX_VALUE;
-      background.execute(this::prune);
+    addedSincePruning += sent.size();
+  }
+
+  /**
+   * Forgets expired sessions, here and in the mirror, because Pound does not report most of those
+   * that it deletes during a write. The cost is proportional to the number of added sessions. For
+   * the writing thread of a standby: a leader replicates such deletions after a dump.
+   */
+  public void pruneIfDue() {
+    if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {
+      addedSincePruning = 0;
+      background.execute(
+          () -> {
+            sessions.removeIf(expired);
+            reported.removeIf(expired);
+          });
     }
   }
 
-  private void prune() {
-    removeIf(expired);
-    pruneAtSize = sessions.size() + Math.max(MIN_PRUNED_SIZE, sessions.size() / 2);
+  /** Returns whether further sessions cannot be recorded until a dump has confirmed these. */
+  boolean isFull() {
+    return size() >= sessions.bound();
   }
 
   /** Returns the sent session of that key, or null. */
@@ -58,12 +78,7 @@ public final class SentSessions {
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
   public void removeIf(Predicate<HttpSession> test) {
-    for (HttpKey key : sessions.keys()) {
-      HttpSession session = sessions.get(key);
-      if (session != null && test.test(session)) {
-        sessions.removeIfUnchanged(session);
-      }
-    }
+    sessions.removeIf(test);
   }
 
   /** Returns the keys as of now. */

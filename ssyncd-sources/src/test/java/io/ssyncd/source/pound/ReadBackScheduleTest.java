@@ -32,5 +32,7 @@ class ReadBackScheduleTest {
     assertThat(schedule.isDue(500, 1, 60 * SECOND)).isFalse();
     assertThat(schedule.isDue(500, 1, 119 * SECOND)).isFalse();
     assertThat(schedule.isDue(500, 1, 130 * SECOND)).isTrue();
+    schedule.deletedEarly();
+    assertThat(schedule.isDue(500, 1, 60 * SECOND)).as("unless sessions are missing").isTrue();
   }
 }

@@ -13,9 +13,13 @@ class SentSessionsTest {
 
   private long nowMs;
 
+  private final Mirror reported = new Mirror("f1", 10);
   private final SentSessions sent =
       new SentSessions(
-          PoundLinkConfig.of("f1"), each -> each.lastAccessMs() < nowMs - TTL_MS, Runnable::run);
+          PoundLinkConfig.of("f1"),
+          reported,
+          each -> each.lastAccessMs() < nowMs - TTL_MS,
+          Runnable::run);
 
   private static HttpSession session(long number, long lastAccessMs) {
     HttpKey key = new HttpKey("f1", 0, 0, Bytes.utf8("k" + number));
@@ -24,10 +28,13 @@ class SentSessionsTest {
 
   @Test
   void expiredSessionsDoNotAccumulateWithoutADump() {
+    reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {
       sent.add(List.of(session(nowMs, nowMs)));
+      sent.pruneIfDue();
     }
 
+    assertThat(reported.size()).isZero();
     assertThat(sent.size()).isBetween(TTL_MS, 20_000);
     assertThat(sent.get(session(96_000, 0).key())).isEqualTo(session(96_000, 96_000));
   }
