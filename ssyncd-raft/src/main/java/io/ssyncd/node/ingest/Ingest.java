@@ -43,8 +43,10 @@ public final class Ingest {
   /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
   private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
 
-  /** The next batch follows one of at least this many changes without a pause. */
+  /** The next batch follows one of at least this many changes or bytes without a pause. */
   private static final int LARGE_BATCH = 512;
+
+  private static final int LARGE_BATCH_BYTES = EntryCodec.MAX_ENTRY_BYTES / 2;
 
   private static final Logger log = LoggerFactory.getLogger(Ingest.class);
 
@@ -189,7 +191,8 @@ public final class Ingest {
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.epoch(), sequence + 1);
       flying = true;
-      nextBatchNanos = builder.mutations() < LARGE_BATCH ? now + COMMIT_INTERVAL.toNanos() : now;
+      boolean large = builder.mutations() >= LARGE_BATCH || bytes.length >= LARGE_BATCH_BYTES;
+      nextBatchNanos = large ? now : now + COMMIT_INTERVAL.toNanos();
       flight = new Flight(sequence + 1, bytes, builder.mutations(), from, false);
       propose(flight);
     } else {
