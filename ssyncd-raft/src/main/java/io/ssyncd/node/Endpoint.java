@@ -119,8 +119,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /**
    * Names the optional parts of this host's setup that clients depend on if the setup has them,
-   * such as a farm's source NAT rule. A member is not ready while it lacks a part that another
-   * reachable member has. Never blocks.
+   * such as a farm's source NAT rule. A member is not ready while it lacks a part that the leader
+   * has, or that all other reachable balancers have. Never blocks.
    *
    * @return whether this host has each part that it could have, by a description that completes the
    *     sentence "It lacks ...". A description has at most 255 bytes and is the same on all

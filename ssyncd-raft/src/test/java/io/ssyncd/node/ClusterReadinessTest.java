@@ -132,7 +132,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void anOptionalPartIsRequiredOnlyWhileAnotherMemberHasIt() throws Exception {
+  void anOptionalPartIsRequiredIfTheLeaderOrAllOtherMembersHaveIt() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -141,7 +141,11 @@ class ClusterReadinessTest {
     assertThat(seenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
 
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", false);
+    cluster.endpoint("c", Feed.RECENT).optionalParts = Map.of("a rule", true);
     awaitHealthy();
+
+    cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", true);
+    awaitOnAll("a", "recent", Readiness::isProblem);
   }
 
   @Test

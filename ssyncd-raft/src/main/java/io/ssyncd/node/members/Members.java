@@ -191,14 +191,24 @@ public final class Members {
         .anyMatch(its -> its != null && its.state() != Readiness.State.NOT_READY);
   }
 
-  /** Returns another reachable member whose host has that optional part, if there is one. */
-  public Optional<String> otherWithPart(String part) {
-    return names(
-            known ->
-                known.member().reachable()
-                    && known.notice() != null
-                    && known.notice().parts().contains(part))
-        .stream()
+  /**
+   * Returns a member that shows that this host needs an optional part: the leader, or any if all
+   * other reachable balancers have it. One standby with an extra part does not depose the leader.
+   */
+  public Optional<String> provesNeed(String part) {
+    List<Known> others =
+        known().stream()
+            .filter(known -> !known.name().equals(self))
+            .filter(known -> known.member().reachable() && !known.member().witness())
+            .toList();
+    List<String> having =
+        others.stream()
+            .filter(known -> known.notice() != null && known.notice().parts().contains(part))
+            .map(Known::name)
+            .toList();
+    String leader = raft.status().leader();
+    return having.stream()
+        .filter(name -> having.size() == others.size() || name.equals(leader))
         .findFirst();
   }
 

@@ -20,6 +20,9 @@ final class RuleMessages {
   /** The attribute with the table's name, in messages about tables, chains and rules alike. */
   static final int TABLE = 1;
 
+  /** The nft program gives this prefix to a map that is written out in a rule. */
+  private static final String ANONYMOUS_MAP = "__map";
+
   private static final int TABLE_FLAGS = 2;
   private static final int DORMANT = 0x1;
   private static final int CHAIN_NAME = 3;
@@ -146,9 +149,12 @@ final class RuleMessages {
       chain.unknownBackends = true;
     } else if (address.map() == null) {
       addBackend(chain, address.constant(), length);
-    } else {
+    } else if (address.map().startsWith(ANONYMOUS_MAP)) {
       readElements(
           address.map(), element -> addBackend(chain, value(element, ELEMENT_DATA), length));
+    } else {
+      chain.unknownBackends =
+          true; // A named map may hold the sessions, which are too many to read.
     }
   }
 
