@@ -127,6 +127,7 @@ public final class JiffiesClock {
         tell(made);
         return made;
       } catch (IOException e) {
+        throwIfInterrupted(e);
         failures.add(reader.name() + ": " + e);
       }
     }
@@ -134,6 +135,15 @@ public final class JiffiesClock {
         "jiffies cannot be translated into times; tried "
             + String.join("; ", failures)
             + (readers.size() == 1 ? "; no scratch table is configured" : ""));
+  }
+
+  /** An interrupt closes the reader's channel, which says nothing about the kernel's clock. */
+  private static void throwIfInterrupted(IOException failure) throws InterruptedException {
+    if (Thread.interrupted()) {
+      InterruptedException interrupted = new InterruptedException("while jiffies were read");
+      interrupted.initCause(failure);
+      throw interrupted;
+    }
   }
 
   /** Once: a clock that jumps all the time is counted, and must not fill the log. */
@@ -234,7 +244,7 @@ public final class JiffiesClock {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
-    boolean confirm() {
+    boolean confirm() throws InterruptedException {
       if (System.nanoTime() - observedNanos < CONFIRM_NANOS) {
         return true;
       }
@@ -252,6 +262,7 @@ public final class JiffiesClock {
         // Measured anew at once, the clock would be as late as the machine is now.
         return observedNanos - inTimeNanos < lateFor.toNanos();
       } catch (IOException e) {
+        throwIfInterrupted(e);
         log.warn("jiffies are no longer told by {}: {}", reader.name(), e.toString());
         return false;
       }

@@ -378,4 +378,17 @@ class JiffiesClockTest {
       return false;
     }
   }
+
+  /**
+   * An election interrupts a standby's write, and that must not raise a warning about the clock.
+   */
+  @Test
+  void anInterruptIsNotTakenForAnUnreadableClock(@TempDir Path directory) throws Exception {
+    Path list = Files.writeString(directory.resolve("timer_list"), "now at 1 nsecs\njiffies: 1\n");
+    JiffiesClock clock = new JiffiesClock(List.of(new TimerList(list)), JiffiesWidth.BITS_64);
+
+    Thread.currentThread().interrupt();
+
+    assertThatThrownBy(clock::moment).isInstanceOf(InterruptedException.class);
+  }
 }
