@@ -26,6 +26,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Writes entries into this host's xt_recent tables: what is missing there or older, oldest first,
@@ -198,6 +199,15 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
+    if (order.routine() || order.serving()) {
+      // A client that is new in one table may have a row in a sibling, which would win by rule
+      // order.
+      Set<String> farms =
+          names.stream().flatMap(name -> Siblings.farm(name).stream()).collect(Collectors.toSet());
+      present.stream()
+          .filter(name -> Siblings.farm(name).filter(farms::contains).isPresent())
+          .forEach(names::add);
+    }
     if (order.scopes().isEmpty()) {
       names.addAll(present);
       order.table().counts().keySet().stream()

@@ -234,7 +234,7 @@ final class WritePlan {
       Circumstances in,
       List<Place> places) {
     Standing standing = standing(entry, row, in);
-    if (standing == Standing.PASSED_OVER && row != null && in.ours(row)) {
+    if (standing == Standing.PASSED_OVER && row != null && (in.ours(row) || in.isSuperseded(row))) {
       stale.add(address);
       return;
     }

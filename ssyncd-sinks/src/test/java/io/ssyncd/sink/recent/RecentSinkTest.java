@@ -196,6 +196,24 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(kernel.rows("_web_0x201_sessions")).containsKey(v4(1));
   }
 
+  /**
+   * A standby forwards such a row, and the leader may have given the client a backend meanwhile.
+   */
+  @Test
+  void aWriteOfOneTableRemovesTheSupersededReplicatedRowOfItsSibling() throws Exception {
+    kernel.table("_web_0x200_sessions");
+    kernel.table("_web_0x201_sessions");
+    kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
+    hold("_web_0x200_sessions", v4(1), 10_000);
+    hold("_web_0x201_sessions", v4(1), 5000);
+
+    Set<Scope> changed = Set.of(Scope.table("_web_0x201_sessions"));
+    sink.write(new WriteOrder(cluster.table(), changed, false, false, WriteOrder.Fence.NONE, true));
+
+    assertThat(kernel.rows("_web_0x200_sessions")).isEmpty();
+    assertThat(kernel.rows("_web_0x201_sessions")).containsKey(v4(1));
+  }
+
   @Test
   void missingTablesAreNamed() throws Exception {
     hold("gone", v4(1), 1000);
