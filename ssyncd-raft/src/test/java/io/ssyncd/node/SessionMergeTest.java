@@ -149,6 +149,21 @@ class SessionMergeTest {
     cluster.awaitCounts(2);
   }
 
+  /** NAT rules keep serving the clients whose ARP entry still names the former holder. */
+  @Test
+  void aKernelRecordThatIsCreatedAfterTheVipLeftIsForwarded() throws Exception {
+    startWithVipOnB();
+    ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
+    until(() -> kernel.standby != null);
+    cluster.addresses.get("b").clear();
+    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+
+    RecentKey client = new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1}));
+    kernel.see(new RecentEntry(client, 64, System.currentTimeMillis() + 60_000));
+
+    until(() -> cluster.node("a").table().get(client) != null);
+  }
+
   @Test
   void sessionsSurviveASplitAndTheNewerOneWins() throws Exception {
     startLedByA();

@@ -74,7 +74,7 @@ public final class Standby {
       return;
     }
     long now = System.nanoTime();
-    if (vip.holds() || local.feed().kind().isProxy()) {
+    if (vip.holds() || vip.becameMasterWithin(LOOK_BACK) || local.feed().kind().isProxy()) {
       neededUntilNanos = now + LINGER.toNanos();
     }
     boolean needed = now - neededUntilNanos < 0;

@@ -80,8 +80,10 @@ final class FeedQueue implements Standby.Queue {
    */
   boolean screen(Duration vipGone) {
     long nowMs = nowMs();
-    long vipUntilMs =
-        vipGone.isZero() ? Long.MAX_VALUE : nowMs - vipGone.minus(VIP_SLACK).toMillis();
+    // NAT rules also serve clients whose ARP entry still names this host after the VIP has left.
+    // Kernel tables are read only for a short time after that, so all their records count.
+    boolean allCount = vipGone.isZero() || !local.feed().kind().isProxy();
+    long vipUntilMs = allCount ? Long.MAX_VALUE : nowMs - vipGone.minus(VIP_SLACK).toMillis();
     for (SessionRecord record : collected.take(each -> each.usedMs() <= vipUntilMs)) {
       SessionRecord held = table.get(record.key());
       if (held == null) {

@@ -5,6 +5,7 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -86,6 +87,14 @@ public final class VipWatch {
   /** Whether this host holds one of the addresses. */
   public boolean holds() {
     return where == Where.HERE;
+  }
+
+  /**
+   * Returns whether keepalived reported MASTER within that time. It may have held the VIP too
+   * briefly for a poll to see it, and still have drawn the clients here with its gratuitous ARP.
+   */
+  public boolean becameMasterWithin(Duration time) {
+    return states != null && states.becameMasterWithin(time);
   }
 
   /** In a word, for the status. */

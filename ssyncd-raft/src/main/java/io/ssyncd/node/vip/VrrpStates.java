@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.log.MinuteRation;
 import io.ssyncd.log.RepeatedFailure;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +51,8 @@ final class VrrpStates {
 
   /** Whether the keepalived that spoke last has said that it ends. */
   private boolean ended;
+
+  private @Nullable Long masterNanos;
 
   /**
    * Nothing said yet.
@@ -102,6 +105,9 @@ final class VrrpStates {
       }
       return false;
     }
+    if (line.state().isMaster()) {
+      masterNanos = System.nanoTime();
+    }
     priorities.put(line.name(), line.priority());
     VrrpState before = last.put(line.name(), line.state());
     if (before == line.state()) {
@@ -127,6 +133,10 @@ final class VrrpStates {
   /** Whether this host is the master of any instance; null if nothing was said of any. */
   synchronized @Nullable Boolean master() {
     return !heard ? null : last.values().stream().anyMatch(VrrpState::isMaster);
+  }
+
+  synchronized boolean becameMasterWithin(Duration time) {
+    return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
   }
 
   /** Whether all are in one of these states; false if none is known. */

@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -27,6 +28,16 @@ class VrrpStatesTest {
     assertThat(states.master()).isNull();
     say("VI_1", VrrpState.BACKUP);
     assertThat(states.master()).isFalse();
+  }
+
+  @Test
+  void aBriefTimeAsMasterIsRemembered() {
+    say("VI_1", VrrpState.BACKUP);
+    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isFalse();
+    say("VI_1", VrrpState.MASTER);
+    say("VI_1", VrrpState.BACKUP);
+    assertThat(states.becameMasterWithin(Duration.ofHours(1))).isTrue();
+    assertThat(states.becameMasterWithin(Duration.ZERO)).isFalse();
   }
 
   @Test
