@@ -149,8 +149,15 @@ final class NftReadiness implements ReadinessPoller.Check {
   private Readiness checkRules(MapShape map, TableRules active, Set<String> held)
       throws IOException {
     String table = table(map.name());
-    if (!active.usedMaps().contains(map.name().substring(table.length() + 1))) {
-      return Readiness.unavailable("no active rule uses the map " + map.name());
+    if (!uses(active, map.name())) {
+      // A site that serves one address family may keep the other family's map without its rules.
+      boolean spare =
+          !held.contains(map.name())
+              && selected.keySet().stream()
+                  .anyMatch(other -> table(other).equals(table) && uses(active, other));
+      return spare
+          ? Readiness.READY
+          : Readiness.unavailable("no active rule uses the map " + map.name());
     }
     if (!active.dnat4() && !active.dnat6()) {
       // Without a nat chain, the farm uses direct server return or routes by mark.
@@ -214,23 +221,36 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
     }
     generation = current;
+    optionalParts = findOptionalParts();
+  }
+
+  private Map<String, Boolean> findOptionalParts() {
     Map<String, Boolean> parts = new HashMap<>();
-    rules.forEach(
-        (table, active) ->
-            active
-                .filter(its -> its.dnat4() || its.dnat6())
-                .ifPresent(
-                    its ->
-                        parts.put("a masquerade or snat rule in the table " + table, its.snat())));
-    optionalParts = Map.copyOf(parts);
+    for (String map : selected.keySet()) {
+      String table = table(map);
+      TableRules active = rules.getOrDefault(table, Optional.empty()).orElse(null);
+      if (active != null) {
+        parts.put("an active rule that uses the map " + map, uses(active, map));
+        parts.put("an IPv4 dnat rule in the table " + table, active.dnat4());
+        parts.put("an IPv6 dnat rule in the table " + table, active.dnat6());
+        if (active.dnat4() || active.dnat6()) {
+          parts.put("a masquerade or snat rule in the table " + table, active.snat());
+        }
+      }
+    }
+    return Map.copyOf(parts);
   }
 
   /**
-   * Returns whether each farm has source NAT. Only the other members show whether it needs that,
-   * because backends may route their responses through the balancer. Any thread may call it.
+   * Returns the rules that only the other members can show to be needed. A farm may use direct
+   * server return, have its responses routed back, or serve one address family. For any thread.
    */
   Map<String, Boolean> optionalParts() {
     return optionalParts;
+  }
+
+  private static boolean uses(TableRules active, String map) {
+    return active.usedMaps().contains(map.substring(table(map).length() + 1));
   }
 
   /** Returns {@code FAMILY TABLE} of a map's name. */

@@ -109,7 +109,6 @@ class NftReadinessTest {
       {"flush ruleset", "is missing"},
       {"flush table inet shop", "no active rule uses the map inet shop clients4"},
       {"flush chain inet shop choose", "no active rule uses the map inet shop clients4"},
-      {"flush chain inet shop choose6", "no active rule uses the map inet shop clients6"},
       {"flush chain inet shop translate", "the nat chain inet shop translate is empty"},
       {"add table inet shop { flags dormant; }", "no active rule"},
     };
@@ -135,6 +134,7 @@ class NftReadinessTest {
         """);
     assertThat(readiness()).isEqualTo(Readiness.READY);
     host.run("nft", "flush map inet shop farms");
+    hold(CLIENTS4, FieldType.IPV4_ADDR, 1);
     assertThat(readiness().reason()).isEqualTo("no active rule uses the map " + CLIENTS4);
   }
 
@@ -163,16 +163,20 @@ class NftReadinessTest {
   }
 
   @Test
-  void reportsWhetherTheFarmHasSourceNat() throws Exception {
-    String part = "a masquerade or snat rule in the table inet shop";
-    assertThat(readiness()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).isEqualTo(Map.of(part, true));
-    host.run("nft", "flush chain inet shop answers");
-    assertThat(readiness()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).isEqualTo(Map.of(part, false));
-    host.run("nft", "add rule inet shop answers snat ip to 10.1.0.1");
-    assertThat(readiness()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).isEqualTo(Map.of(part, true));
+  void leavesOptionalRulesToTheComparisonWithOtherMembers() throws Exception {
+    String[][] changes = {
+      {"flush chain inet shop answers", "a masquerade or snat rule in the table inet shop"},
+      {"flush chain inet shop choose6", "an active rule that uses the map inet shop clients6"},
+      {"delete chain inet shop translate", "an IPv4 dnat rule in the table inet shop"},
+    };
+    for (String[] change : changes) {
+      assertThat(readiness()).isEqualTo(Readiness.READY);
+      assertThat(check.optionalParts()).containsEntry(change[1], true);
+      host.run("nft", change[0]);
+      assertThat(readiness()).as(change[0]).isEqualTo(Readiness.READY);
+      assertThat(check.optionalParts()).containsEntry(change[1], false);
+      host.run("nft", "-f", RULES);
+    }
   }
 
   @Test
