@@ -6,6 +6,7 @@ import io.atomix.primitive.PrimitiveTypeRegistry;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.RaftStorage;
+import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.protocols.raft.storage.log.RaftLogWriter;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotStore;
 import io.atomix.protocols.raft.storage.system.MetaStore;
@@ -38,6 +39,7 @@ final class ServerContext extends RaftContext {
 
   private final VoteLedger votes;
   private final Halt halt;
+  private final @Nullable IndexedRaftLog log;
   private final @Nullable GuardedLogWriter writer;
   private final @Nullable SyncedSnapshots snapshots;
   private final @Nullable ConfigurationStore members;
@@ -56,6 +58,7 @@ final class ServerContext extends RaftContext {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.halt();
+    this.log = new IndexedRaftLog(super.getLog());
     try {
       this.writer =
           new GuardedLogWriter(super.getLogWriter(), getLogReader(), this::getCommitIndex, guards);
@@ -89,6 +92,11 @@ final class ServerContext extends RaftContext {
   @Override
   public LoadMonitor getLoadMonitor() {
     return always;
+  }
+
+  @Override
+  public RaftLog getLog() {
+    return log == null ? super.getLog() : log;
   }
 
   @Override
