@@ -8,6 +8,7 @@ import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -133,7 +134,11 @@ final class Daemon {
 
   void kill() {
     if (process != null) {
+      // systemd would end these too. An idle conntrack would keep the network namespace alive.
+      List<ProcessHandle> children =
+          process().map(running -> running.descendants().toList()).orElse(List.of());
       process.close();
+      children.forEach(ProcessHandle::destroyForcibly);
       process = null;
     }
   }
