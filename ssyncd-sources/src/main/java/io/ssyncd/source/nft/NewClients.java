@@ -20,10 +20,10 @@ import org.slf4j.LoggerFactory;
  */
 final class NewClients implements NetfilterEvents.Listener, Closeable {
   /** The part of one processor's time that may be spent here, one in so many. */
-  static final int SHARE = 50;
+  static final int SHARE = 10;
 
   /** So much may be spent at once after a while without flows. */
-  private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+  private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final Logger log = LoggerFactory.getLogger(NewClients.class);
 
