@@ -93,7 +93,7 @@ final class Mishaps {
             at -> at.pound().worker().ifPresent(Signals::resume)),
         passing("pound-restarted", at -> at.pound().restart()),
         passing("pound-worker-killed", Mishaps::killWorker),
-        lasting("pound-deaf", at -> connectToPound(at, true), Mishaps::killWorker),
+        lasting("pound-deaf", at -> connectToPound(at, true), at -> at.pound().restart()),
         passing("pound-socket-probed", at -> connectToPound(at, false)),
         passing("pound-cfg-touched", restoreConfig),
         lasting("pound-cfg-edited", at -> at.pound().configure(Farms.pound(fewer)), restoreConfig),
