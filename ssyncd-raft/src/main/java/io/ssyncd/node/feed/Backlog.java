@@ -46,6 +46,10 @@ final class Backlog {
   private long refills;
 
   private @Nullable Write running;
+
+  /** When the running write was first seen to have written all records; it then verifies them. */
+  private @Nullable Long writtenNanos;
+
   private @Nullable Long excessSinceNanos;
 
   /** The state at the start of a write, which is what a successful write brings the sink to. */
@@ -79,6 +83,7 @@ final class Backlog {
   synchronized Write started(long nowNanos) {
     Write write = new Write(changes, losses, nowNanos);
     running = write;
+    writtenNanos = null;
     return write;
   }
 
@@ -87,7 +92,9 @@ final class Backlog {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
     if (records > 0) {
-      sample(records, (nowNanos - write.startNanos()) / records);
+      // A takeover does not wait for the verification.
+      long endNanos = writtenNanos == null ? nowNanos : writtenNanos;
+      sample(records, (endNanos - write.startNanos()) / records);
     }
   }
 
@@ -131,6 +138,12 @@ final class Backlog {
   synchronized Readiness readiness(long total, OptionalLong left, long nowNanos) {
     boolean refilling = refills < losses;
     Write write = running;
+    if (write != null
+        && writtenNanos == null
+        && left.orElse(1) == 0
+        && nowNanos - write.startNanos() > 0) {
+      writtenNanos = nowNanos;
+    }
     long records =
         Math.min(
             total,

@@ -101,4 +101,13 @@ class BacklogTest {
     }
     assertThat(backlog.timeFor(1_000)).isEqualTo(Duration.ofMillis(400));
   }
+
+  @Test
+  void theReadBackIsNotPartOfTheEstimate() {
+    Backlog.Write write = backlog.started(0);
+    Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
+    backlog.succeeded(write, 5_000, 10 * SECOND);
+
+    assertThat(backlog.timeFor(5_000)).isEqualTo(Duration.ofSeconds(2));
+  }
 }

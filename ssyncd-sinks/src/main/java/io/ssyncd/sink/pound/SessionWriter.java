@@ -63,6 +63,7 @@ final class SessionWriter {
       }
       flush(pound, order, sessions.size());
       pound.awaitTaken();
+      left = 0;
     } catch (InterruptedException e) {
       throw calledOff(feed + ": " + sent + " of " + sessions.size() + " sessions were sent", e);
     }
@@ -89,7 +90,7 @@ final class SessionWriter {
     }
     buffer.clear();
     sent += piece.size();
-    left = all - sent;
+    left = Math.max(1, all - sent); // Pound has yet to process this piece.
     piece.clear();
     if (order.routine() && sent < all) {
       pound.awaitTaken();

@@ -52,7 +52,7 @@ final class FrameIntake {
 
   /** The number of a dump that is about to be asked for; what is told from now on carries it. */
   long nextGeneration() {
-    readBack.dumpRequested();
+    readBack.dumpRequested(System.nanoTime());
     return generation.incrementAndGet();
   }
 

@@ -20,12 +20,16 @@ final class ReadBackSchedule {
   /** A dump of this many sessions is cheap enough to follow every write. */
   private static final int FEW = 1_000;
 
+  /** A larger farm that grows fast is not dumped more often, or the writes would fall behind. */
+  private static final Duration MIN_SPACING = Duration.ofSeconds(10);
+
   /** Pound sweeps every 60 to 120 s, depending on {@code Alive}; see thr_timer in its svc.c. */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
 
   private static final Duration LATEST_NEXT_SWEEP = Duration.ofSeconds(125);
 
   private @Nullable Long sweepNanos;
+  private @Nullable Long dumpNanos;
   private boolean lostSessions;
 
   /** Records that Pound reported the deletion of an expired session. */
@@ -41,7 +45,8 @@ final class ReadBackSchedule {
     lostSessions = true;
   }
 
-  synchronized void dumpRequested() {
+  synchronized void dumpRequested(long nowNanos) {
+    dumpNanos = nowNanos;
     lostSessions = false;
   }
 
@@ -58,6 +63,8 @@ final class ReadBackSchedule {
             && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos();
     boolean cheap =
         reported + sent <= MAX_ROUTINELY_DUMPED && (long) sent * HELD_PER_SENT + FEW >= reported;
-    return lostSessions || (cheap && !sweepExpected);
+    boolean tooSoon =
+        reported > FEW && dumpNanos != null && nowNanos - dumpNanos < MIN_SPACING.toNanos();
+    return lostSessions || (cheap && !tooSoon && !sweepExpected);
   }
 }

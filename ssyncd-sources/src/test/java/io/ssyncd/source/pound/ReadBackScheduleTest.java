@@ -14,6 +14,9 @@ class ReadBackScheduleTest {
     assertThat(schedule.isDue(500, 1, 0)).isTrue();
     assertThat(schedule.isDue(10_000, 100, 0)).isFalse();
     assertThat(schedule.isDue(10_000, 2_500, 0)).isTrue();
+    schedule.dumpRequested(0);
+    assertThat(schedule.isDue(10_000, 2_500, SECOND)).as("just after a dump").isFalse();
+    assertThat(schedule.isDue(10_000, 2_500, 10 * SECOND)).isTrue();
   }
 
   @Test
@@ -21,7 +24,7 @@ class ReadBackScheduleTest {
     assertThat(schedule.isDue(1_000, 500_000, 0)).isFalse();
     schedule.deletedEarly();
     assertThat(schedule.isDue(100_000, 1, 0)).isTrue();
-    schedule.dumpRequested();
+    schedule.dumpRequested(0);
     assertThat(schedule.isDue(100_000, 1, 0)).isFalse();
   }
 
