@@ -25,7 +25,7 @@ class SavedTableTest {
     for (int i = 0; i < records; i++) {
       Scope scope = i % 3 == 0 ? Scope.table("T" + i % 2) : Scope.farm("f" + i % 2);
       SessionRecord record = drawn.record(scope);
-      while (RecordCodec.size(record) > 1000) {
+      while (RecordCodec.size(record) > 1000 || rig.table.get(record.key()) != null) {
         record = drawn.record(scope);
       }
       rig.apply(new Mutation.Put(record));
