@@ -370,7 +370,10 @@ class KernelMapsTest {
               .mapToObj(i -> element(i, i, 0, now + 30 * MINUTE + i))
               .toList();
       assertThat(maps.write(map, List.of(), all)).isEmpty();
-      assertHas(maps, map, all.toArray(Element[]::new));
+      // The kernel grows the hash table in the background, and lists it inexactly meanwhile.
+      await()
+          .ignoreException(IllegalStateException.class)
+          .untilAsserted(() -> assertHas(maps, map, all.toArray(Element[]::new)));
       List<Bytes> some = IntStream.range(19_900, 20_100).mapToObj(i -> key(i)).toList();
       assertThat(maps.get(map, some)).hasSize(100);
       // The last one is refused: it is named, and all the others are not done.
