@@ -7,6 +7,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapsOpener;

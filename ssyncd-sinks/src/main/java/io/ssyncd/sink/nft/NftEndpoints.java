@@ -8,6 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.HostMaps;

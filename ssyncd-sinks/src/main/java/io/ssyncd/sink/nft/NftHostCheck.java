@@ -2,6 +2,7 @@ package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;

@@ -4,6 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.MapShape;

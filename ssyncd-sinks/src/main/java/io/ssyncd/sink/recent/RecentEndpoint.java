@@ -6,6 +6,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.JiffiesWatch;
 import io.ssyncd.source.recent.KernelTables;
@@ -13,8 +14,10 @@ import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.RecentSource;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -26,6 +29,7 @@ public final class RecentEndpoint implements Endpoint {
   private final RecentSink sink;
   private final JiffiesWatch watch;
   private final KernelTables tables;
+  private final RecentReadiness check;
   private final ReadinessPoller readiness;
 
   /** The tables of the running kernel. */
@@ -37,7 +41,8 @@ public final class RecentEndpoint implements Endpoint {
   public RecentEndpoint(KernelTables tables) {
     this.tables = tables;
     this.source = new RecentSource(tables);
-    RecentReadiness check = new RecentReadiness(tables, System::nanoTime);
+    this.check =
+        new RecentReadiness(tables, new Forwarding(Path.of("/proc/sys/net")), System::nanoTime);
     this.sink = new RecentSink(tables, check::forgetRemovedTables);
     this.readiness = new ReadinessPoller("the xt_recent tables", ReadinessPoller.INTERVAL, check);
     this.watch = new JiffiesWatch(tables.clock());
@@ -67,6 +72,11 @@ public final class RecentEndpoint implements Endpoint {
   @Override
   public Optional<Readiness> readiness(TableView table) {
     return Optional.of(readiness.get(table));
+  }
+
+  @Override
+  public Map<String, Boolean> optionalParts() {
+    return check.optionalParts();
   }
 
   @Override

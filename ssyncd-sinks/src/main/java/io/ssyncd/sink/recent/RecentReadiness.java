@@ -4,6 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.table.TableView;
@@ -42,12 +43,15 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
   private final KernelTables tables;
+  private final Forwarding forwarding;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
   private final Map<Scope, Overflow> overflows = new HashMap<>();
   private Set<String> lastSeen = Set.of();
+  private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  RecentReadiness(KernelTables tables, LongSupplier nanoClock) {
+  RecentReadiness(KernelTables tables, Forwarding forwarding, LongSupplier nanoClock) {
+    this.forwarding = forwarding;
     this.tables = tables;
     this.nanoClock = nanoClock;
   }
@@ -57,9 +61,22 @@ final class RecentReadiness implements ReadinessPoller.Check {
     cleared.set(true);
   }
 
+  /**
+   * Returns whether a host with a farm's tables forwards packets. The iptables rules are not read,
+   * so only the other members show whether the farm needs that. Any thread may call it.
+   */
+  Map<String, Boolean> optionalParts() {
+    return optionalParts;
+  }
+
   @Override
   public Readiness run(TableView table) throws IOException {
     Set<String> present = present();
+    boolean hasFarm = present.stream().anyMatch(name -> Siblings.farm(name).isPresent());
+    optionalParts =
+        hasFarm
+            ? Map.of("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(false))
+            : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
     }

@@ -11,6 +11,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.HostMaps;

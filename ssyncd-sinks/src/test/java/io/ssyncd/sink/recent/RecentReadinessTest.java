@@ -6,21 +6,26 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentKey;
+import io.ssyncd.sink.readiness.Forwarding;
 import io.ssyncd.source.recent.KernelTables;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The kernel has the table T, with room for 100 entries. */
 class RecentReadinessTest extends RecentSinkFixture {
+  @TempDir Path sysctls;
   private RecentReadiness check;
   private long nanos;
 
   @BeforeEach
   void createCheck() {
-    check = new RecentReadiness(tables, () -> nanos);
+    check = new RecentReadiness(tables, new Forwarding(sysctls), () -> nanos);
   }
 
   private void select(String... globs) {
@@ -96,5 +101,21 @@ class RecentReadinessTest extends RecentSinkFixture {
         assertThat(aSecondLater()).isEqualTo(Readiness.READY);
       }
     }
+  }
+
+  @Test
+  void aHostWithAFarmsTablesReportsWhetherItForwards() throws IOException {
+    Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
+    Files.writeString(setting, "0\n");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts()).as("T is not the table of a farm").isEmpty();
+
+    kernel.table("_web_0x200_sessions");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts().values()).containsExactly(false);
+
+    Files.writeString(setting, "1\n");
+    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(check.optionalParts().values()).containsExactly(true);
   }
 }

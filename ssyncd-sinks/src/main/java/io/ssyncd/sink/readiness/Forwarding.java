@@ -1,4 +1,4 @@
-package io.ssyncd.sink.nft;
+package io.ssyncd.sink.readiness;
 
 import io.ssyncd.source.nft.TableRules;
 import java.io.IOException;
@@ -12,20 +12,20 @@ import java.nio.file.Path;
 import java.util.Set;
 
 /** Reads the kernel's settings for IP forwarding. */
-final class Forwarding {
+public final class Forwarding {
   private static final Set<String> NO_INTERFACES = Set.of("all", "default", "lo");
 
   private final Path net;
 
   /** Creates a reader of the settings in {@code net}, which is normally {@code /proc/sys/net}. */
-  Forwarding(Path net) {
+  public Forwarding(Path net) {
     this.net = net;
   }
 
   /**
    * Returns whether the rules send packets of that family to other hosts while forwarding is off.
    */
-  boolean blocks(TableRules rules, boolean ipv6) throws IOException {
+  public boolean blocks(TableRules rules, boolean ipv6) throws IOException {
     return (ipv6 ? rules.dnat6() : rules.dnat4())
         && !isOn(ipv6)
         && !areLocal(rules.backends(), ipv6);
@@ -43,7 +43,7 @@ final class Forwarding {
   }
 
   /** Returns whether packets of that family are forwarded from at least one interface. */
-  private boolean isOn(boolean ipv6) throws IOException {
+  public boolean isOn(boolean ipv6) throws IOException {
     Path conf = net.resolve(ipv6 ? "ipv6/conf" : "ipv4/conf");
     if (isSet(conf.resolve("all/forwarding"))) {
       return true;
