@@ -1,7 +1,6 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.FencedException;
-import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
@@ -21,7 +20,6 @@ import io.ssyncd.source.pound.PoundConnection;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundctlTool;
-import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,7 +27,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -62,27 +59,19 @@ public final class PoundSink implements SessionSink {
   /** The same of each write of many. */
   private static final int ROUTINE_REFRESHES = 100;
 
-  /** Rewriting this many sessions would use much of the second that a takeover may take. */
-  private static final int MANY_LOST = 2_000;
-
   private final PoundLink link;
   private final Feed feed;
   private final Scope scope;
   private final Optional<PoundctlReadBack> tool;
   private final Optional<MaintenanceLink> maintenance;
   private final ChangedSessions changed;
+  private final LostSessions lost;
   private final HeldSessions held;
   private final SessionWriter writer;
   private final PromotionReadBack afterwards;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writing = new ReentrantLock();
   private final CatchUpDump catchUp;
-
-  /** The live table while the last write was a standby's; otherwise null. */
-  private volatile @Nullable TableView standbyTable;
-
-  /** The number of replicated sessions that Pound has lost since the last write began. */
-  private final AtomicInteger lost = new AtomicInteger();
 
   /** What Pound had that the cluster did not know, when all was looked at last. */
   private long extra;
@@ -109,38 +98,17 @@ public final class PoundSink implements SessionSink {
     this.tool = tool.map(found -> new PoundctlReadBack(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new ChangedSessions(link.config().farm());
+    this.lost = new LostSessions(link, changed);
     this.held = new HeldSessions(link.mirror(), link.sent(), link.time());
     this.afterwards = new PromotionReadBack(link, feed, this::goBy);
     this.writer = new SessionWriter(feed, held, link.time());
     this.catchUp = new CatchUpDump(link, writing);
-    link.whenGone(this::gone);
-  }
-
-  /**
-   * Queues a deleted session for the next write, unless it has expired in the cluster too. One
-   * sweep deletes a minute's worth of sessions, and comparing those would use up the writes' CPU
-   * budget.
-   */
-  private void gone(HttpKey key) {
-    TableView table = standbyTable;
-    PoundFarm farm = link.farm().running();
-    long nowMs = link.config().clock().clusterMillis();
-    if (table == null
-        || farm == null
-        || ChangedSessions.records(Set.of(key), table, farm).stream()
-            .anyMatch(record -> farm.refusal((HttpSession) record, nowMs) != Reason.EXPIRED)) {
-      markLost(key);
-    }
-  }
-
-  private void markLost(HttpKey key) {
-    changed.add(key);
-    lost.incrementAndGet();
+    link.whenGone(lost::add);
   }
 
   /** What was written before that dump and is not in it is to be looked at again. */
   private void goBy(Dump dump) {
-    held.by(dump).forEach(this::gone);
+    held.by(dump).forEach(lost::add);
   }
 
   @Override
@@ -169,9 +137,6 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     if (!order.wants(scope)) {
       return List.of();
-    }
-    if (!order.dryRun()) {
-      standbyTable = order.routine() ? order.table() : null;
     }
     PoundConnection pound = beginWrite();
     try {
@@ -247,7 +212,7 @@ public final class PoundSink implements SessionSink {
       long clockErrorMs = link.time().errorMs();
       boolean afterClockStep = link.time().needsRewrite();
       boolean some = (order.routine() || order.promotion()) && !link.isUnwritten();
-      lost.set(0);
+      lost.writeStarting(order);
       Set<HttpKey> taken = changed.take();
       boolean done = false;
       try {
@@ -466,8 +431,7 @@ public final class PoundSink implements SessionSink {
   /** Reports a Pound that was restarted, and a standby's Pound that has lost many sessions. */
   @Override
   public Set<Scope> emptied() {
-    boolean lostMany = standbyTable != null && lost.get() >= MANY_LOST;
-    return isUnwritten() || lostMany ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.wouldDelayTakeover() ? Set.of(scope) : Set.of();
   }
 
   @Override

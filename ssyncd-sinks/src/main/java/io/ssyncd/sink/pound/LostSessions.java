@@ -1,0 +1,59 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.pound.PoundFarm;
+import io.ssyncd.source.pound.PoundLink;
+import io.ssyncd.table.TableView;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
+final class LostSessions {
+  /** Rewriting this many sessions would use much of the second that a takeover may take. */
+  private static final int MANY = 2_000;
+
+  private final PoundLink link;
+  private final ChangedSessions pending;
+  private final AtomicInteger count = new AtomicInteger();
+
+  /** The replicated table if this member was a standby at its last write; otherwise null. */
+  private volatile @Nullable TableView standbyTable;
+
+  LostSessions(PoundLink link, ChangedSessions pending) {
+    this.link = link;
+    this.pending = pending;
+  }
+
+  /** Restarts the count. Call it just before the write takes the pending sessions. */
+  void writeStarting(WriteOrder order) {
+    standbyTable = order.routine() ? order.table() : null;
+    count.set(0);
+  }
+
+  /**
+   * Queues a session that Pound deleted or did not store. A standby skips one that has expired in
+   * the cluster too: Pound expires a minute's worth at once, and comparing them all would use up
+   * the CPU budget of the writes.
+   */
+  void add(HttpKey key) {
+    TableView table = standbyTable;
+    PoundFarm farm = link.farm().running();
+    long nowMs = link.config().clock().clusterMillis();
+    if (table == null
+        || farm == null
+        || ChangedSessions.records(Set.of(key), table, farm).stream()
+            .anyMatch(record -> farm.refusal((HttpSession) record, nowMs) != Reason.EXPIRED)) {
+      pending.add(key);
+      count.incrementAndGet();
+    }
+  }
+
+  /** Returns whether this standby's Pound has lost enough sessions to delay a takeover. */
+  boolean wouldDelayTakeover() {
+    return standbyTable != null && count.get() >= MANY;
+  }
+}
