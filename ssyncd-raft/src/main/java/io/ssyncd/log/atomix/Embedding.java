@@ -160,6 +160,7 @@ final class Embedding {
             .add("who leads", liveness::tick)
             .add("the leader's quorum", () -> quorum.tick(System.nanoTime()))
             .add("the readers of the log", readers::tick)
+            .add("the leader's log reader", () -> LeaderLogReader.advance(context))
             .add("the snapshots", snapshots::tick)
             .add("the change of members", reconfiguration::tick)
             .add("the ledger", this::note);

@@ -11,12 +11,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Closes the readers that Atomix has put new ones in the place of. Whoever is elected opens a
  * reader of the log for each other member and forgets the one of its last term: it stays open, and
- * is moved with each cut of the log, for as long as the process runs. Also keeps a leader's own
- * reader near the end of the log. On the server's thread.
+ * is moved with each cut of the log, for as long as the process runs. On the server's thread.
  */
 final class ReplacedReaders {
-  private static final int MAX_SKIPPED_PER_TICK = 100;
-
   private final RaftContext context;
   private final Map<RaftMemberContext, @Nullable RaftLogReader> inUse = new IdentityHashMap<>();
 
@@ -25,13 +22,6 @@ final class ReplacedReaders {
   }
 
   void tick() {
-    if (context.isLeader()) {
-      // A leader does not use this reader. As a follower, it would first decode its whole term.
-      RaftLogReader own = context.getLogReader();
-      for (int i = 0; i < MAX_SKIPPED_PER_TICK && own.hasNext(); i++) {
-        var unused = own.next();
-      }
-    }
     List<RaftMemberContext> members = context.getCluster().getRemoteMemberStates();
     for (RaftMemberContext member : members) {
       RaftLogReader now = member.getLogReader();

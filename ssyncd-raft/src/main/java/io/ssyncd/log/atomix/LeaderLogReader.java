@@ -1,0 +1,24 @@
+package io.ssyncd.log.atomix;
+
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
+
+/**
+ * Keeps the server's own log reader near the end of the log while it leads. Only a follower uses
+ * that reader, and Atomix moves it forward entry by entry. A former leader would therefore decode
+ * its whole term before it accepted an append. Runs on the server's thread.
+ */
+final class LeaderLogReader {
+  private static final int MAX_ENTRIES_PER_TICK = 100;
+
+  private LeaderLogReader() {}
+
+  static void advance(RaftContext context) {
+    if (context.isLeader()) {
+      RaftLogReader reader = context.getLogReader();
+      for (int i = 0; i < MAX_ENTRIES_PER_TICK && reader.hasNext(); i++) {
+        var unused = reader.next();
+      }
+    }
+  }
+}
