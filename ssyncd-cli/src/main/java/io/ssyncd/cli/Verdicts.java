@@ -30,7 +30,7 @@ public final class Verdicts {
       return OUTSIDE;
     }
     if (!leader.isTextual()) {
-      return "NOBODY; term " + status.path("term").asLong();
+      return "NONE; term " + status.path("term").asLong();
     }
     String state =
         members(status)

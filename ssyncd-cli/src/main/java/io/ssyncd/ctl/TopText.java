@@ -212,7 +212,7 @@ final class TopText {
         + "  "
         + Columns.fit(from + change.path("to").asText(), 24)
         + (change.path("leaderlessMs").asLong() > 0
-            ? ", nobody for " + change.path("leaderlessMs").asLong() + " ms"
+            ? ", no leader for " + change.path("leaderlessMs").asLong() + " ms"
             : "")
         + (change.hasNonNull("ingestingMs")
             ? ", served after " + change.path("ingestingMs").asLong() + " ms"

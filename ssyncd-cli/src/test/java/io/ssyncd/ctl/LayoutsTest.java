@@ -182,7 +182,7 @@ class LayoutsTest {
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
     assertThat(Verdicts.quorum(three)).startsWith("LOST: 1 of 3 voters answer, 2 needed");
-    assertThat(Verdicts.leader(three, Columns::name)).startsWith("NOBODY");
+    assertThat(Verdicts.leader(three, Columns::name)).startsWith("NONE");
     assertThat(Verdicts.quorum(healthy(2, 0))).startsWith("AT RISK");
     ObjectNode aside = healthy(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {

@@ -160,7 +160,7 @@ class FirstLeaderTest {
     cluster.startAll();
     cluster.lead("b");
     awaitTrack("b", "100");
-    assertThat(why("b")).endsWith("it is unknown without promotion.vip which member serves");
+    assertThat(why("b")).endsWith("without promotion.vip, the serving member is unknown");
     cluster.f1("b").see(session("k", 1));
     await().atMost(PATIENCE).until(() -> why("b").endsWith("was written"));
   }

@@ -43,7 +43,7 @@ public final class Ingest {
   /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
   private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
 
-  /** The next batch follows one of at least this many changes or bytes without a pause. */
+  /** A batch with at least this many changes, or the bytes below, is not followed by a pause. */
   private static final int LARGE_BATCH = 512;
 
   private static final int LARGE_BATCH_BYTES = EntryCodec.MAX_ENTRY_BYTES / 2;
@@ -159,7 +159,7 @@ public final class Ingest {
     thread.execute(
         () -> {
           drains.add(new Drain(intake, done));
-          pump(); // A caller that waits ends the pause between batches.
+          pump(); // A handover waits for this, so skip the pause between batches.
           settleDrains();
         });
     return done;

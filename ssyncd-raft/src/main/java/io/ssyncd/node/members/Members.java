@@ -192,10 +192,12 @@ public final class Members {
   }
 
   /**
-   * Returns a member that shows that this host needs an optional part: the leader, or any if all
-   * other reachable balancers have it. One standby with an extra part does not depose the leader.
+   * Returns a member whose setup makes an {@linkplain io.ssyncd.node.Endpoint#optionalParts
+   * optional part} mandatory here. That is the leader if it has the part, or any other balancer if
+   * all reachable ones have it. An extra part on one of two standbys therefore does not depose the
+   * leader.
    */
-  public Optional<String> provesNeed(String part) {
+  public Optional<String> findReferenceMember(String part) {
     List<Known> others =
         known().stream()
             .filter(known -> !known.name().equals(self))

@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The records of one feed on their way to the leader, in this host's time. A record is first
- * <em>collected</em>. It becomes <em>pending</em> once it is known that the VIP was here, and stays
- * so until a leader acknowledges it. Thread-safe.
+ * <em>collected</em>. It becomes <em>pending</em> at once or, for a proxy, when it is known that
+ * the VIP was here. It stays so until a leader acknowledges it. Thread-safe.
  */
 final class FeedQueue implements Standby.Queue {
   /** How long a collected record waits for the node to notice that the VIP has arrived. */

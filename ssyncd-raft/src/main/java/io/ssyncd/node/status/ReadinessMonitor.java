@@ -155,7 +155,7 @@ public final class ReadinessMonitor {
   private Readiness missingParts(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalParts()).entrySet()) {
       Optional<String> other =
-          part.getValue() ? Optional.empty() : inputs.members().provesNeed(part.getKey());
+          part.getValue() ? Optional.empty() : inputs.members().findReferenceMember(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             "it lacks %s, which %s has".formatted(part.getKey(), other.get()));

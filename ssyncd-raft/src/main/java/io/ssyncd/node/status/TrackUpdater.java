@@ -277,7 +277,7 @@ public final class TrackUpdater {
     if (!silent.isEmpty()) {
       return String.join(", ", silent) + " may serve clients: nothing was heard from there";
     }
-    return raft.status().quorum() ? null : "it is unknown without a quorum which member serves";
+    return raft.status().quorum() ? null : "without a quorum, the serving member is unknown";
   }
 
   private @Nullable String whatIsNotKnownToBeWell() {
@@ -287,7 +287,7 @@ public final class TrackUpdater {
     }
     return traffic.vip().isKnown() || !table.counts().isEmpty()
         ? null
-        : "the cluster is empty, and it is unknown without promotion.vip which member serves";
+        : "the cluster is empty, and without promotion.vip, the serving member is unknown";
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */

@@ -40,7 +40,7 @@ final class SessionWriter {
     return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
   }
 
-  /** Ends the write that {@link #left} describes. It includes the read-back of what was sent. */
+  /** Resets {@link #left}. Call it after the read-back, during which no session is left to send. */
   void writeEnded() {
     left = -1;
   }

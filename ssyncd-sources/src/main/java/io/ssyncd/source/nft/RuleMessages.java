@@ -153,8 +153,8 @@ final class RuleMessages {
       readElements(
           address.map(), element -> addBackend(chain, value(element, ELEMENT_DATA), length));
     } else {
-      chain.unknownBackends =
-          true; // A named map may hold the sessions, which are too many to read.
+      // A named map may hold the sessions, which are too many to read.
+      chain.unknownBackends = true;
     }
   }
 

@@ -18,7 +18,7 @@ final class ReadBackSchedule {
   private static final int HELD_PER_SENT = 4;
 
   /** A dump of this many sessions is cheap enough to follow every write. */
-  private static final int FEW = 1_000;
+  private static final int MAX_ALWAYS_DUMPED = 1_000;
 
   /** A larger farm that grows fast is not dumped more often, or the writes would fall behind. */
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
@@ -62,9 +62,12 @@ final class ReadBackSchedule {
             && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()
             && nowNanos - sweepNanos < LATEST_NEXT_SWEEP.toNanos();
     boolean cheap =
-        reported + sent <= MAX_ROUTINELY_DUMPED && (long) sent * HELD_PER_SENT + FEW >= reported;
+        reported + sent <= MAX_ROUTINELY_DUMPED
+            && (long) sent * HELD_PER_SENT + MAX_ALWAYS_DUMPED >= reported;
     boolean tooSoon =
-        reported > FEW && dumpNanos != null && nowNanos - dumpNanos < MIN_SPACING.toNanos();
+        reported > MAX_ALWAYS_DUMPED
+            && dumpNanos != null
+            && nowNanos - dumpNanos < MIN_SPACING.toNanos();
     return lostSessions || (cheap && !tooSoon && !sweepExpected);
   }
 }
