@@ -43,7 +43,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
   private final KernelTables tables;
-  private final Forwarding forwarding;
+  private final FarmRouting routing;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
   private final Map<Scope, Overflow> overflows = new HashMap<>();
@@ -51,7 +51,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
   RecentReadiness(KernelTables tables, Forwarding forwarding, LongSupplier nanoClock) {
-    this.forwarding = forwarding;
+    this.routing = new FarmRouting(forwarding);
     this.tables = tables;
     this.nanoClock = nanoClock;
   }
@@ -61,10 +61,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     cleared.set(true);
   }
 
-  /**
-   * Returns whether a host with a farm's tables forwards packets. The iptables rules are not read,
-   * so only the other members show whether the farm needs that. Any thread may call it.
-   */
+  /** Returns nothing unless this host has the tables of a farm. Any thread may call it. */
   Map<String, Boolean> optionalParts() {
     return optionalParts;
   }
@@ -73,10 +70,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
   public Readiness run(TableView table) throws IOException {
     Set<String> present = present();
     boolean hasFarm = present.stream().anyMatch(name -> Siblings.farm(name).isPresent());
-    optionalParts =
-        hasFarm
-            ? Map.of("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(false))
-            : Map.of();
+    optionalParts = hasFarm ? routing.optionalParts() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
     }
@@ -155,5 +149,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
     }
     overflows.put(scope, new Overflow(newestExcess.get(), now, kept));
     return kept;
+  }
+
+  @Override
+  public void close() {
+    routing.close();
   }
 }

@@ -105,6 +105,7 @@ class RecentReadinessTest extends RecentSinkFixture {
 
   @Test
   void aHostWithAFarmsTablesReportsWhetherItForwards() throws IOException {
+    String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(aSecondLater()).isEqualTo(Readiness.READY);
@@ -112,10 +113,11 @@ class RecentReadinessTest extends RecentSinkFixture {
 
     kernel.table("_web_0x200_sessions");
     assertThat(aSecondLater()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts().values()).containsExactly(false);
+    assertThat(check.optionalParts()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
     assertThat(aSecondLater()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts().values()).containsExactly(true);
+    assertThat(check.optionalParts()).containsEntry(part, true);
+    check.close();
   }
 }

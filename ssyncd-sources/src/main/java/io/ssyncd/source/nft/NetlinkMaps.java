@@ -97,7 +97,7 @@ final class NetlinkMaps implements NftMaps {
   @Override
   public Optional<TableRules> rules(String table) throws IOException {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
-    RuleMessages messages = new RuleMessages(name.table());
+    RuleMessages messages = new RuleMessages(name.family(), name.table());
     out.clear().begin(GET_TABLE, Requests.DUMP, name.family(), 0).end();
     dump(table, messages::table);
     out.clear().begin(GET_CHAIN, Requests.DUMP, name.family(), 0).end();

@@ -50,10 +50,12 @@ final class RuleMessages {
   private static final int NAT_FAMILY = 2;
   private static final int NAT_FIRST_ADDRESS = 3;
   private static final int NAT_LAST_ADDRESS = 4;
+  private static final int TARGET_NAME = 1;
   private static final int DNAT = 1;
   private static final int IPV4 = 2;
   private static final int IPV6 = 10;
 
+  private final int tableFamily;
   private final String table;
   private final ChainGraph graph = new ChainGraph();
 
@@ -66,7 +68,8 @@ final class RuleMessages {
   /** A constant, or else the result of a lookup in a map. */
   private record Operand(Bytes constant, @Nullable String map) {}
 
-  RuleMessages(String table) {
+  RuleMessages(int tableFamily, String table) {
+    this.tableFamily = tableFamily;
     this.table = table;
   }
 
@@ -116,6 +119,7 @@ final class RuleMessages {
             new Operand(value(data.inner(), IMMEDIATE_DATA), null));
       }
       case "nat" -> nat(data, chain);
+      case "target" -> iptablesTarget(data.inner().text(TARGET_NAME), chain);
       default -> registers.clear(); // The expression may write to any register.
     }
   }
@@ -154,6 +158,16 @@ final class RuleMessages {
           address.map(), element -> addBackend(chain, value(element, ELEMENT_DATA), length));
     } else {
       // A named map may hold the sessions, which are too many to read.
+      chain.unknownBackends = true;
+    }
+  }
+
+  /** iptables-nft stores its targets by name instead of as nat expressions. */
+  private void iptablesTarget(String name, ChainGraph.Chain chain) {
+    chain.snat |= name.equals("SNAT") || name.equals("MASQUERADE");
+    if (name.equals("DNAT")) {
+      chain.dnat4 |= tableFamily != IPV6;
+      chain.dnat6 |= tableFamily != IPV4;
       chain.unknownBackends = true;
     }
   }

@@ -56,6 +56,14 @@ final class Mishaps {
               loadNft.run(at);
             }),
         lasting("iptables-flushed", at -> at.shell(flushIptables), loadIptables),
+        lasting(
+            "iptables-prerouting-flushed",
+            at -> at.shell(flushIptables + " PREROUTING"),
+            loadIptables),
+        lasting(
+            "iptables-postrouting-flushed",
+            at -> at.shell(flushIptables + " POSTROUTING"),
+            loadIptables),
         passing("iptables-reloaded", loadIptables),
         passing(
             "iptables-restarted",

@@ -254,6 +254,7 @@ final class DependencyRules {
           .that()
           .resideOutsideOfPackages(
               "io.ssyncd.source.pound..",
+              "io.ssyncd.source.iptables",
               "io.ssyncd.source.nft",
               "io.ssyncd.daemon.systemd",
               "io.ssyncd.files",

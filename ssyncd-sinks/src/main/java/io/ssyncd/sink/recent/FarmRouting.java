@@ -1,0 +1,52 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.sink.readiness.Forwarding;
+import io.ssyncd.source.iptables.NatRules;
+import io.ssyncd.source.iptables.NatRulesReader;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds what an xt_recent farm may need beside its tables: IP forwarding and NAT rules. A farm that
+ * routes by mark has no NAT rules, so only the other members show what is needed. For one thread.
+ */
+final class FarmRouting implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(FarmRouting.class);
+
+  private final Forwarding forwarding;
+  private final NatRulesReader nat = new NatRulesReader();
+  private boolean unreadable;
+
+  FarmRouting(Forwarding forwarding) {
+    this.forwarding = forwarding;
+  }
+
+  /** Returns the result for {@link io.ssyncd.node.Endpoint#optionalParts}. */
+  Map<String, Boolean> optionalParts() throws IOException {
+    Map<String, Boolean> parts = new HashMap<>();
+    parts.put("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(false));
+    try {
+      NatRules rules = nat.read();
+      parts.put("an active DNAT rule in iptables", rules.dnat());
+      parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
+      unreadable = false;
+    } catch (IOException e) {
+      // Release 1.0.0 needed no access to the rules, so such a host stays ready.
+      if (!unreadable) {
+        log.warn(
+            "The iptables rules cannot be read, so their loss would not be noticed: {}",
+            e.toString());
+      }
+      unreadable = true;
+    }
+    return Map.copyOf(parts);
+  }
+
+  @Override
+  public void close() {
+    nat.close();
+  }
+}

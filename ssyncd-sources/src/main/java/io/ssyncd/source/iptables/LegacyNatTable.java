@@ -1,0 +1,125 @@
+package io.ssyncd.source.iptables;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import jnr.constants.platform.Errno;
+import jnr.ffi.LastError;
+import jnr.ffi.LibraryLoader;
+import jnr.ffi.Runtime;
+
+/**
+ * Reads the nat table of iptables-legacy. The numbers and offsets are those of {@code
+ * linux/netfilter_ipv4/ip_tables.h} on 64-bit Linux.
+ */
+final class LegacyNatTable {
+  private static final Path TABLE_NAMES = Path.of("/proc/thread-self/net/ip_tables_names");
+  private static final String TABLE = "nat";
+
+  private static final int AF_INET = 2;
+  private static final int SOCK_DGRAM = 2;
+  private static final int SOCK_CLOEXEC = 0x80000;
+  private static final int IPPROTO_IP = 0;
+  private static final int IPT_SO_GET_INFO = 64;
+  private static final int IPT_SO_GET_ENTRIES = 65;
+
+  // struct ipt_getinfo
+  private static final int INFO_BYTES = 84;
+  private static final int INFO_SIZE = 80;
+
+  // struct ipt_get_entries
+  private static final int ENTRIES_SIZE = 32;
+  private static final int FIRST_ENTRY = 40;
+
+  // struct ipt_entry
+  private static final int TARGET_OFFSET = 88;
+  private static final int NEXT_OFFSET = 90;
+
+  /** The field comefrom: the mask of the hooks from which packets can reach the rule. */
+  private static final int HOOKS = 92;
+
+  // struct xt_entry_target
+  private static final int TARGET_NAME = 2;
+  private static final int TARGET_NAME_BYTES = 29;
+
+  /** The kernel refuses a read if the table was replaced since its size was requested. */
+  private static final int ATTEMPTS = 3;
+
+  /** The required functions of libc. It is public because jnr-ffi generates a class from it. */
+  public interface LibC {
+    /** {@code man 2 socket}. */
+    int socket(int domain, int type, int protocol);
+
+    /** {@code man 2 getsockopt}. */
+    int getsockopt(int fd, int level, int name, byte[] value, int[] length);
+
+    /** {@code man 2 close}. */
+    int close(int fd);
+  }
+
+  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
+
+  private LegacyNatTable() {}
+
+  static NatRules read() throws IOException {
+    // A request for an absent table would make the kernel load and register it.
+    if (!Files.exists(TABLE_NAMES) || !Files.readAllLines(TABLE_NAMES).contains(TABLE)) {
+      return NatRules.NONE;
+    }
+    int fd = LIBC.socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+      throw failure();
+    }
+    try {
+      for (int attempt = 1; ; attempt++) {
+        ByteBuffer info = request(INFO_BYTES);
+        if (!get(fd, IPT_SO_GET_INFO, info)) {
+          throw failure();
+        }
+        int size = info.getInt(INFO_SIZE);
+        ByteBuffer entries = request(FIRST_ENTRY + size).putInt(ENTRIES_SIZE, size);
+        if (get(fd, IPT_SO_GET_ENTRIES, entries)) {
+          return parse(entries);
+        }
+        if (attempt == ATTEMPTS) {
+          throw failure();
+        }
+      }
+    } finally {
+      LIBC.close(fd);
+    }
+  }
+
+  private static ByteBuffer request(int bytes) {
+    return ByteBuffer.allocate(bytes)
+        .order(ByteOrder.nativeOrder())
+        .put(0, TABLE.getBytes(StandardCharsets.US_ASCII));
+  }
+
+  private static boolean get(int fd, int option, ByteBuffer value) {
+    int[] length = {value.capacity()};
+    return LIBC.getsockopt(fd, IPPROTO_IP, option, value.array(), length) == 0;
+  }
+
+  private static IOException failure() {
+    Errno error = Errno.valueOf(LastError.getLastError(Runtime.getRuntime(LIBC)));
+    return new IOException("the nat table of iptables-legacy: " + error.description());
+  }
+
+  private static NatRules parse(ByteBuffer entries) {
+    NatRules rules = NatRules.NONE;
+    for (int at = FIRST_ENTRY; at < entries.limit(); at += entries.getChar(at + NEXT_OFFSET)) {
+      if (entries.getInt(at + HOOKS) != 0) {
+        byte[] name = new byte[TARGET_NAME_BYTES];
+        entries.get(at + entries.getChar(at + TARGET_OFFSET) + TARGET_NAME, name);
+        String target = new String(name, StandardCharsets.US_ASCII).split("\0", -1)[0];
+        boolean snat = target.equals("SNAT") || target.equals("MASQUERADE");
+        rules = rules.or(new NatRules(target.equals("DNAT"), snat));
+      }
+    }
+    return rules;
+  }
+}

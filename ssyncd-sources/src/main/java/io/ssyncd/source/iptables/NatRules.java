@@ -1,0 +1,15 @@
+package io.ssyncd.source.iptables;
+
+/**
+ * What the active rules of the IPv4 nat table do. A rule is active if packets can reach its chain.
+ *
+ * @param dnat whether a rule has the target DNAT
+ * @param snat whether a rule has the target SNAT or MASQUERADE
+ */
+public record NatRules(boolean dnat, boolean snat) {
+  static final NatRules NONE = new NatRules(false, false);
+
+  NatRules or(NatRules other) {
+    return new NatRules(dnat || other.dnat, snat || other.snat);
+  }
+}

@@ -1,0 +1,59 @@
+package io.ssyncd.source.iptables;
+
+import io.ssyncd.source.nft.HostMaps;
+import io.ssyncd.source.nft.NftMaps;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the IPv4 nat table of both iptables-legacy and iptables-nft, in the network namespace of
+ * the calling thread. It starts no program, so it can run several times a second. For one thread.
+ */
+public final class NatRulesReader implements Closeable {
+  private @Nullable NftMaps nftables;
+  private OptionalLong generation = OptionalLong.empty();
+  private NatRules nftRules = NatRules.NONE;
+
+  /**
+   * Returns the rules of both variants together.
+   *
+   * @throws IOException if they cannot be read, for example without CAP_NET_ADMIN
+   */
+  public NatRules read() throws IOException {
+    if (HostMaps.withoutNetlink().isPresent()) {
+      throw new IOException("native calls are unavailable: " + HostMaps.withoutNetlink().get());
+    }
+    try {
+      return LegacyNatTable.read().or(readNftables());
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  private NatRules readNftables() throws IOException {
+    NftMaps kernel = nftables == null ? HostMaps.open() : nftables;
+    nftables = kernel;
+    OptionalLong current = kernel.generation();
+    if (current.isEmpty() || !current.equals(generation)) {
+      nftRules =
+          kernel
+              .rules("ip nat")
+              .map(rules -> new NatRules(rules.dnat4(), rules.snat()))
+              .orElse(NatRules.NONE);
+      generation = current;
+    }
+    return nftRules;
+  }
+
+  @Override
+  public void close() {
+    generation = OptionalLong.empty();
+    if (nftables != null) {
+      nftables.close();
+      nftables = null;
+    }
+  }
+}
