@@ -82,7 +82,11 @@ class NodeCloseTest {
     }
     cluster.stop("a");
     assertGone("a");
-    cluster.awaitState("b", NodeState.INGESTING);
+    // Both followers are ready, so either can be the successor.
+    await()
+        .atMost(PATIENCE)
+        .until(cluster.log::leader, name -> "b".equals(name) || "c".equals(name));
+    cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitCounts(100);
   }
 
