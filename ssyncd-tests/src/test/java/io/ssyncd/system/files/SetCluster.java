@@ -56,6 +56,16 @@ final class SetCluster implements AutoCloseable {
    * @param names those that begin with w are witnesses
    */
   static SetCluster of(Path dir, List<String> names, String... keysOfTheSet) throws Exception {
+    return of(dir, names, true, keysOfTheSet);
+  }
+
+  /** Starts a cluster that has no VIP, so that {@code status} can exit with 0 under any leader. */
+  static SetCluster withoutVip(Path dir) throws Exception {
+    return of(dir, List.of("lb1", "lb2", "lb3"), false);
+  }
+
+  private static SetCluster of(Path dir, List<String> names, boolean vip, String... keysOfTheSet)
+      throws Exception {
     Path path = Files.createDirectory(dir.resolve(SET));
     Gate.write(dir, path);
     BalancerNetwork network = BalancerNetwork.of(names.size());
@@ -78,12 +88,10 @@ final class SetCluster implements AutoCloseable {
                   dir.resolve("reload"),
                   String.join("\n", keysOfTheSet));
       ClusterSpec spec =
-          ClusterSpec.in(dir)
-              .members(names.toArray(String[]::new))
-              .on(hosts)
-              .tls()
-              .line("promotion.vip = [\"" + VIP + "\"]")
-              .line(set);
+          ClusterSpec.in(dir).members(names.toArray(String[]::new)).on(hosts).tls().line(set);
+      if (vip) {
+        spec.line("promotion.vip = [\"" + VIP + "\"]");
+      }
       names.stream().filter(name -> name.startsWith("w")).forEach(spec::witness);
       SetCluster made = new SetCluster(dir, network, spec.build());
       made.cluster.start();
