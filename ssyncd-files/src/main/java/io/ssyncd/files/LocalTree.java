@@ -42,10 +42,20 @@ public interface LocalTree extends AutoCloseable {
   long overflows();
 
   /**
-   * Whether nothing has changed for the set's {@code settle}: a scan may come due while somebody
-   * still copies files into the tree.
+   * Whether the last scan may be published: nothing has changed for the set's {@code settle}, or
+   * the files that still change are {@link #withheld}. A scan may come due earlier.
    */
   boolean isSettled();
+
+  /** Returns the paths that the last scan left out. Never blocks; any thread may call it. */
+  default List<Withheld> withheld() {
+    return List.of();
+  }
+
+  /** The same for the last {@link #collect(Manifest, boolean)}. */
+  default List<Withheld> omitted() {
+    return List.of();
+  }
 
   /** The live tree, for who asks in between: whether a scan is due stays as it is. */
   Manifest read() throws IOException, RefusedException;

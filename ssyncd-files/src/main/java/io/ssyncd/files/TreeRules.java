@@ -5,6 +5,7 @@ import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.session.Bytes;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -25,6 +26,10 @@ public final class TreeRules {
 
   /** Of a path, and of a link's target. */
   public static final int MOST_PATH_BYTES = 1_024;
+
+  private static final long MIB = 1024 * 1024;
+  private static final String USE_A_DATASET =
+      "Exclude what need not be replicated, or use a dataset (docs/datasets.md)";
 
   private static final int MOST_NAME_BYTES = 255;
   private static final int PERMISSIONS = 0777;
@@ -54,22 +59,37 @@ public final class TreeRules {
         files++;
       }
       bytes += entry.size();
-      checkTotals(files, directories.size() - 1, bytes);
+      checkTotals(path, files, directories.size() - 1, bytes);
     }
   }
 
-  /** Says which bound of a whole tree is passed. */
-  public static void checkTotals(int files, int directories, long bytes) throws RefusedException {
-    bound(files, MOST_FILES, "files");
-    bound(directories, MOST_DIRECTORIES, "directories");
-    bound(bytes, MOST_BYTES, "bytes");
+  /**
+   * Checks the limits of a whole tree.
+   *
+   * @param path the entry that was counted last
+   */
+  public static void checkTotals(String path, int files, int directories, long bytes)
+      throws RefusedException {
+    if (files > MOST_FILES) {
+      throw tooLarge(String.format(Locale.ROOT, "%,d files", MOST_FILES), path);
+    }
+    if (directories > MOST_DIRECTORIES) {
+      throw tooLarge(String.format(Locale.ROOT, "%,d directories", MOST_DIRECTORIES), path);
+    }
+    if (bytes > MOST_BYTES) {
+      throw tooLarge(MOST_BYTES / MIB + " MiB", path);
+    }
   }
 
-  private static void bound(long is, long most, String what) throws RefusedException {
-    if (is > most) {
-      throw new RefusedException(
-          Reason.BOUND, "a set may have " + most + " " + what + ", not more");
-    }
+  private static RefusedException tooLarge(String limit, String path) {
+    return new RefusedException(
+        Reason.BOUND,
+        "the set exceeds its limit of "
+            + limit
+            + ". "
+            + USE_A_DATASET
+            + ". Counting stopped at "
+            + path);
   }
 
   /** Looks at a path alone. */
@@ -110,7 +130,12 @@ public final class TreeRules {
   public static void checkSize(String path, long size) throws RefusedException {
     if (size > MOST_FILE_BYTES) {
       throw new RefusedException(
-          Reason.BOUND, path + " has more than " + MOST_FILE_BYTES + " bytes: exclude it");
+          Reason.BOUND,
+          path
+              + " exceeds the limit of "
+              + MOST_FILE_BYTES / MIB
+              + " MiB for a file. "
+              + USE_A_DATASET);
     }
   }
 

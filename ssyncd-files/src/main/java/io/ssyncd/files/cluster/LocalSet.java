@@ -6,6 +6,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -239,7 +240,11 @@ final class LocalSet implements AutoCloseable {
       gone = false;
     } catch (IOException | RefusedException e) {
       gone = e instanceof RefusedException no && no.reason() == RefusedException.Reason.SHRUNK;
-      unreadable = "its files cannot be read: " + Shared.reason(e);
+      unreadable =
+          (e instanceof IOException || gone
+                  ? "its files cannot be read: "
+                  : "nothing is published: ")
+              + Shared.reason(e);
       if (all) { // who waits for it is told why
         read = null;
         readMs = now;
@@ -277,9 +282,13 @@ final class LocalSet implements AutoCloseable {
 
   private MemberState told() {
     String text = steps.behind().isEmpty() ? unreadable : steps.behind();
+    List<Withheld> withheld = tree.withheld();
+    if (text.isEmpty() && edits.problem().isEmpty() && !withheld.isEmpty()) {
+      text = "not replicated: " + Withheld.describe(withheld);
+    }
     return new MemberState(
         tree.live(),
-        whole,
+        whole && withheld.isEmpty(),
         digest,
         read,
         readMs,

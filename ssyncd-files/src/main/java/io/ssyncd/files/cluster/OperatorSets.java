@@ -7,6 +7,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetStatus;
 import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
@@ -110,7 +111,25 @@ abstract class OperatorSets implements FileSets {
     }
     LocalSet local = find(set);
     String why = dryRun ? Step.cut(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
-    return byHand(local, done -> local.publishing().publish(from, why, dryRun, force, done));
+    CompletableFuture<SetVersion> done =
+        byHand(local, result -> local.publishing().publish(from, why, dryRun, force, result));
+    return from.isPresent()
+        ? done
+        : done.thenCompose(version -> failIfIncomplete(version, local.tree().omitted(), dryRun));
+  }
+
+  /** Scripts take success to mean that every file is live, so a withheld file is a refusal. */
+  private static CompletableFuture<SetVersion> failIfIncomplete(
+      SetVersion version, List<Withheld> omitted, boolean dryRun) {
+    boolean accepted =
+        dryRun ? version.why().isEmpty() : version.state() == SetVersion.State.PROVEN;
+    if (omitted.isEmpty() || !accepted) {
+      return CompletableFuture.completedFuture(version);
+    }
+    String outcome =
+        dryRun ? "a version would go live" : "version " + version.number() + " is live";
+    return CompletableFuture.failedFuture(
+        Withheld.refusal(outcome + ", but without some files: ", omitted));
   }
 
   @Override

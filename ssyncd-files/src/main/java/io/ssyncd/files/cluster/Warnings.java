@@ -3,6 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.Subjects;
@@ -126,15 +127,19 @@ final class Warnings {
           "the kernel has no watches left, so changes are found later: raise"
               + " fs.inotify.max_user_watches");
     }
+    List<Withheld> withheld = local.tree().withheld();
+    if (!withheld.isEmpty()) {
+      add(
+          WarningCatalogue.FILES_WITHHELD,
+          "some files of this host are not replicated: " + Withheld.describe(withheld));
+    }
     String unpublished = local.edits().problem();
     if (!local.unreadable().isEmpty()) {
       add(
           local.isGone() ? WarningCatalogue.FILES_SHRUNK : WarningCatalogue.FILES_UNPUBLISHED,
           local.unreadable());
     } else if (local.edits().reason() == RefusedException.Reason.SHRUNK) {
-      add(
-          WarningCatalogue.FILES_SHRUNK,
-          unpublished + "; publish by hand, with --force, if that is meant");
+      add(WarningCatalogue.FILES_SHRUNK, unpublished);
     } else if (!unpublished.isEmpty()) {
       add(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
     }

@@ -12,7 +12,9 @@ import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -35,7 +37,11 @@ final class Collector {
     if (2 * lacks > had.size() && has.size() < had.size()) {
       throw new RefusedException(
           Reason.SHRUNK,
-          lacks + " of " + had.size() + " files are missing: --force, if that is right");
+          lacks
+              + " of "
+              + had.size()
+              + " files are missing. Bring them back with files restore --last-known, or delete"
+              + " them on all members with files write --force");
     }
   }
 
@@ -46,19 +52,29 @@ final class Collector {
         .collect(Collectors.toSet());
   }
 
-  /** Keeps what was read a moment ago. */
-  void keep(Path root, Manifest read) throws IOException, RefusedException {
+  /** Stores the contents that were read a moment ago. Returns the files that have changed since. */
+  List<String> keep(Path root, Manifest read) throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.missing(read.contents()));
+    List<String> changed = new ArrayList<>();
     try (OpenTree tree = new OpenTree(root, Steps.UNHEARD);
         Blobs.Batch batch = blobs.batch()) {
       for (TreeEntry entry : read.entries()) {
         Hash hash = entry.hash();
-        if (hash != null && missing.remove(hash) && !keep(tree, entry.path(), hash, batch)) {
-          throw new RefusedException(Reason.BUSY, entry.path() + " was changed while it was read");
+        if (hash != null && missing.contains(hash)) {
+          if (keep(tree, entry.path(), hash, batch)) {
+            missing.remove(hash);
+          } else {
+            changed.add(entry.path());
+          }
         }
       }
     }
     blobs.sync();
+    return changed;
+  }
+
+  static RefusedException changedWhileRead(String path) {
+    return new RefusedException(Reason.BUSY, path + " was changed while it was read");
   }
 
   /** Keeps what a tree still has of a version. */

@@ -5,13 +5,11 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.TreeEntry;
-import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntConsumer;
@@ -40,6 +38,7 @@ public final class DiskTree implements LocalTree {
   private final Excludes excludes;
   private final TreeReader reader;
   private final TreeWatch watch;
+  private final Snapshots snapshots;
   private final Programs programs;
   private final Aside aside;
   private final Marks marks;
@@ -47,6 +46,8 @@ public final class DiskTree implements LocalTree {
 
   /** The live tree as it was collected last, if its check was good. */
   private @Nullable Manifest checked;
+
+  private volatile List<Withheld> omitted = List.of();
 
   /** What was found last; null once this process has changed the tree. */
   private @Nullable Found found;
@@ -64,6 +65,7 @@ public final class DiskTree implements LocalTree {
     this.excludes = new Excludes(set.exclude());
     this.reader = new TreeReader(set.path(), set.path(), excludes, blobs.pace);
     this.watch = new TreeWatch(set.path(), excludes, set.settle(), nanos);
+    this.snapshots = new Snapshots(set.path(), watch, new Collector(blobs));
     this.programs = new Programs(set);
     this.aside = new Aside(own, steps);
     this.marks = new Marks(set.path(), own, steps);
@@ -105,11 +107,31 @@ public final class DiskTree implements LocalTree {
     return watch.overflows();
   }
 
+  /** Lets tests wait for the kernel's events. See {@link Settling#changedNanos}. */
+  long changedNanos(String path) {
+    watch.note();
+    return watch.settling().changedNanos(path);
+  }
+
   // ---- from here to the others ----
 
   @Override
   public Manifest read() throws IOException, RefusedException {
-    return find(false).manifest();
+    return snapshot().manifest();
+  }
+
+  private Snapshot snapshot() throws IOException, RefusedException {
+    return snapshots.now(find(false), marks.live());
+  }
+
+  @Override
+  public List<Withheld> withheld() {
+    return snapshots.withheld();
+  }
+
+  @Override
+  public List<Withheld> omitted() {
+    return omitted;
   }
 
   private Found find(boolean all) throws IOException, RefusedException {
@@ -122,39 +144,20 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public Manifest scan(boolean all) throws IOException, RefusedException {
-    watch.scanBegins();
-    boolean whole = false;
-    try {
-      Found now = find(all);
-      watch.cover(directories(now));
-      Manifest manifest = now.manifest();
-      whole = true;
-      return manifest;
-    } finally {
-      watch.scanEnds(whole);
-    }
-  }
-
-  private static List<String> directories(Found found) {
-    List<String> all = new ArrayList<>(List.of(""));
-    all.addAll(found.abandoned);
-    for (TreeEntry entry : found.entries.values()) {
-      if (entry.type() == Type.DIRECTORY) {
-        all.add(entry.path());
-      }
-    }
-    return all;
+    return snapshots.scan(() -> find(all), marks::live).manifest();
   }
 
   @Override
   public Manifest collect(Manifest before, boolean force) throws IOException, RefusedException {
-    return collectLive(read(), before, force);
+    Snapshot collected = collectLive(snapshot(), before, force);
+    omitted = collected.withheld();
+    return collected.manifest();
   }
 
   @Override
   public Manifest collectScanned(Manifest before) throws IOException, RefusedException {
-    Found last = current();
-    return collectLive(last == null ? read() : last.manifest(), before, false);
+    Snapshot last = snapshots.scanned(live());
+    return collectLive(last == null ? snapshot() : last, before, false).manifest();
   }
 
   /** What was found last, if no change has been told since. */
@@ -162,12 +165,15 @@ public final class DiskTree implements LocalTree {
     return watch.hasNews() ? null : found;
   }
 
-  private Manifest collectLive(Manifest next, Manifest before, boolean force)
+  private Snapshot collectLive(Snapshot read, Manifest before, boolean force)
       throws IOException, RefusedException {
-    collect(set.path(), next, before, force);
-    check(next);
-    checked = next;
-    return next;
+    if (!force) {
+      Collector.checkShrunk(before, read.manifest());
+    }
+    Snapshot stored = snapshots.store(read);
+    check(stored.manifest());
+    checked = stored.manifest();
+    return stored;
   }
 
   @Override
@@ -175,7 +181,13 @@ public final class DiskTree implements LocalTree {
       throws IOException, RefusedException {
     Manifest next =
         new TreeReader(from, set.path(), excludes, blobs.pace).read(true, Set.of()).manifest();
-    collect(from, next, before, force);
+    if (!force) {
+      Collector.checkShrunk(before, next);
+    }
+    List<String> changed = new Collector(blobs).keep(from, next);
+    if (!changed.isEmpty()) {
+      throw Collector.changedWhileRead(changed.get(0));
+    }
     check(next);
     return next;
   }
@@ -190,22 +202,13 @@ public final class DiskTree implements LocalTree {
   }
 
   /** What came after a version is on its way too, and the service must not be the first to see. */
-  private void checkAgain(Manifest now) throws IOException {
+  private void checkAgain(Snapshot now) throws IOException {
     try {
-      collect(set.path(), now, now, true);
-      check(now);
+      check(snapshots.store(now).manifest());
     } catch (RefusedException e) {
       throw new IOException(
           "it was edited again here, and that is not taken: " + e.getMessage(), e);
     }
-  }
-
-  private void collect(Path from, Manifest next, Manifest before, boolean force)
-      throws IOException, RefusedException {
-    if (!force) {
-      Collector.checkShrunk(before, next);
-    }
-    new Collector(blobs).keep(from, next);
   }
 
   @Override
@@ -276,8 +279,9 @@ public final class DiskTree implements LocalTree {
   @Override
   public void reload() throws IOException, RefusedException {
     if (programs.haveCheck()) {
-      Manifest now = readWhole();
-      if (!ManifestCodec.digest(now).equals(ManifestCodec.digest(marks.live().manifest()))) {
+      Snapshot now = readWhole();
+      if (!ManifestCodec.digest(now.manifest())
+          .equals(ManifestCodec.digest(marks.live().manifest()))) {
         checkAgain(now);
       }
     }
@@ -285,9 +289,9 @@ public final class DiskTree implements LocalTree {
   }
 
   /** Somebody who still writes is waited for: that is no failure of the service. */
-  private Manifest readWhole() throws IOException, RefusedException {
+  private Snapshot readWhole() throws IOException, RefusedException {
     try {
-      return read();
+      return snapshot();
     } catch (RefusedException e) {
       if (e.reason() == RefusedException.Reason.BUSY) {
         throw new IOException(e.getMessage(), e);

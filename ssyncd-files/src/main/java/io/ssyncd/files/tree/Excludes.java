@@ -21,6 +21,7 @@ final class Excludes {
               ".+~", // vim, emacs, nano
               "#.*#", // emacs
               "\\.#.*", // emacs's lock, a link that leads nowhere
+              "\\.certbot\\.lock", // certbot keeps it open while its deploy hooks run
               ".*\\.dpkg-(new|tmp)"));
 
   private final List<Pattern> names;

@@ -5,10 +5,15 @@ import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.Withheld;
+import io.ssyncd.files.Withheld.Cause;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** What a reading of a tree found. Not thread-safe. */
@@ -27,8 +32,18 @@ final class Found {
   /** What no version can have, such as links that lead out. */
   final Set<String> strange = new TreeSet<>();
 
+  /** Paths that cannot be published as they are. {@link #entries} has their actual state. */
+  final Map<String, Cause> withheld = new TreeMap<>();
+
+  /**
+   * Files and directories whose names no version can have, by their escaped paths. They are in no
+   * other collection, so a switch leaves them alone.
+   */
+  final Map<String, Cause> misnamed = new TreeMap<>();
+
   final Set<String> mounted;
   final Set<String> abandoned;
+  private final long startedMs = System.currentTimeMillis();
   private @Nullable RefusedException objection;
   private @Nullable RefusedException obstacle;
   private @Nullable Manifest manifest;
@@ -59,10 +74,26 @@ final class Found {
     }
     bytes += entry.size();
     try {
-      TreeRules.checkTotals(files, directories, bytes);
+      TreeRules.checkTotals(entry.path(), files, directories, bytes);
     } catch (RefusedException e) {
       obstruct(e);
     }
+  }
+
+  void addMisnamed(String escapedPath, Cause cause) {
+    if (misnamed.size() < TreeRules.MOST_FILES) {
+      misnamed.put(escapedPath, cause);
+    }
+  }
+
+  /**
+   * Returns whether an entry changed during this reading or shortly before it. A time in the future
+   * does not count, because the clock was set back.
+   */
+  boolean changedWithin(String path, Duration before) {
+    Stat stat = stats.get(path);
+    long changedMs = stat == null ? 0 : stat.changedNanos() / Stat.NANOS;
+    return changedMs > startedMs - before.toMillis() && changedMs <= System.currentTimeMillis();
   }
 
   /** Remembers the first reason why this is no version. */
@@ -96,14 +127,26 @@ final class Found {
     }
   }
 
-  /**
-   * The tree as a version.
-   *
-   * @throws RefusedException if it cannot be one
-   */
-  Manifest manifest() throws RefusedException {
+  /** Throws if the tree cannot be a version even without its withheld paths. */
+  void checkPublishable() throws RefusedException {
     if (objection != null) {
       throw objection;
+    }
+  }
+
+  /**
+   * The whole tree as a version. {@link Snapshot} leaves out the withheld paths instead.
+   *
+   * @throws RefusedException if it cannot be one, or if a path is withheld
+   */
+  Manifest manifest() throws RefusedException {
+    checkPublishable();
+    if (!withheld.isEmpty() || !misnamed.isEmpty()) {
+      throw Withheld.refusal(
+          "",
+          Stream.concat(withheld.entrySet().stream(), misnamed.entrySet().stream())
+              .map(each -> new Withheld(each.getKey(), each.getValue()))
+              .toList());
     }
     if (manifest == null) {
       Manifest all = Manifest.of(entries.values());

@@ -1,13 +1,17 @@
 package io.ssyncd.files.tree;
 
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
 import jnr.constants.platform.Errno;
 import jnr.constants.platform.OpenFlags;
 import jnr.ffi.LastError;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.Runtime;
+import jnr.ffi.types.size_t;
+import jnr.ffi.types.ssize_t;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,11 +27,31 @@ final class NativeFiles {
   private static final int F_RDLCK = 0;
   private static final int F_UNLCK = 2;
   private static final int SIGURG = 23;
+  private static final int AT_FDCWD = -100;
+  private static final int ENODATA = 61;
+  private static final int EOPNOTSUPP = 95;
+  private static final int XATTR_SIZE_MAX = 65_536;
 
   /** The functions of libc that are needed. Public, for jnr-ffi makes a class of it. */
   public interface LibC {
     /** {@code man 2 open}. */
     int open(String path, int flags);
+
+    /** {@code man 2 openat}; the path ends with a zero byte. */
+    int openat(int directory, byte[] path, int flags);
+
+    /** {@code man 2 lgetxattr}. */
+    @ssize_t
+    long lgetxattr(byte[] path, String name, byte[] value, @size_t long size);
+
+    /** {@code man 2 lsetxattr}. */
+    int lsetxattr(byte[] path, String name, byte[] value, @size_t long size, int flags);
+
+    /** {@code man 2 lremovexattr}. */
+    int lremovexattr(byte[] path, String name);
+
+    /** {@code man 2 geteuid}. */
+    int geteuid();
 
     /** {@code man 2 fcntl}; the kernel reads a whole word as the argument. */
     int fcntl(int fd, int command, long argument);
@@ -99,6 +123,88 @@ final class NativeFiles {
     } finally {
       LIBC.close(fd);
     }
+  }
+
+  /** An open directory. Renames and links cannot redirect its {@link #path}. */
+  record Directory(int fd) implements AutoCloseable {
+    Path path() {
+      return Path.of("/proc/self/fd/" + fd + "/.");
+    }
+
+    @Override
+    public void close() {
+      LIBC.close(fd);
+    }
+  }
+
+  /** Opens a directory below {@code root}, and follows no link in {@code path}. */
+  static Directory openDirectory(Path root, String path) throws IOException {
+    // O_NONBLOCK keeps a pipe in a directory's place from blocking; using it then fails.
+    int flags = OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue();
+    Directory at = openAt(AT_FDCWD, root.toString(), flags);
+    for (String name : path.split("/", -1)) {
+      try (Directory parent = at) {
+        at = openAt(parent.fd(), name, flags | OpenFlags.O_NOFOLLOW.intValue());
+      }
+    }
+    return at;
+  }
+
+  private static Directory openAt(int parent, String name, int flags) throws IOException {
+    int fd = LIBC.openat(parent, bytes(name), flags);
+    if (fd < 0) {
+      throw failure("open", name);
+    }
+    return new Directory(fd);
+  }
+
+  /** Returns an extended attribute, or no bytes if there is none. Follows no final link. */
+  static byte[] attribute(Path file, String name) throws IOException {
+    byte[] path = bytes(file.toString());
+    byte[] value = new byte[0];
+    long size = LIBC.lgetxattr(path, name, value, 0);
+    if (size > 0) {
+      value = new byte[XATTR_SIZE_MAX];
+      size = LIBC.lgetxattr(path, name, value, value.length);
+    }
+    if (size < 0 && !isAttributeAbsent()) {
+      throw failure("read " + name + " of", file.toString());
+    }
+    return Arrays.copyOf(value, (int) Math.max(size, 0));
+  }
+
+  static void setAttribute(Path file, String name, byte[] value) throws IOException {
+    if (LIBC.lsetxattr(bytes(file.toString()), name, value, value.length, 0) < 0) {
+      throw failure("set " + name + " of", file.toString());
+    }
+  }
+
+  /** Removes an extended attribute if the file has it. */
+  static void removeAttribute(Path file, String name) throws IOException {
+    if (attribute(file, name).length > 0
+        && LIBC.lremovexattr(bytes(file.toString()), name) < 0
+        && !isAttributeAbsent()) {
+      throw failure("remove " + name + " of", file.toString());
+    }
+  }
+
+  private static boolean isAttributeAbsent() {
+    return error() == ENODATA || error() == EOPNOTSUPP;
+  }
+
+  static int effectiveUid() {
+    return LIBC.geteuid();
+  }
+
+  private static byte[] bytes(String path) {
+    return (path + '\0').getBytes(FileNames.CHARSET);
+  }
+
+  private static IOException failure(String action, String file) {
+    int error = error();
+    return error == Errno.ENOENT.intValue() || error == Errno.ENOTDIR.intValue()
+        ? new NoSuchFileException(file)
+        : new IOException("cannot " + action + " " + file + ": " + text(error));
   }
 
   /** As {@link Thread#yield}, during which Java 17 cannot begin a garbage collection. */

@@ -83,7 +83,18 @@ final class OpenTree implements Closeable {
   /** Renames something of another tree into this one, in the place of what is there. */
   void take(OpenTree from, String source, String path) throws IOException {
     steps.next("rename " + path);
+    keepAcl(root.resolve(path), from.root.resolve(source));
     from.above(source).move(name(source), above(path), name(path));
+  }
+
+  /** A file that replaces one with an ACL gets that ACL before it becomes visible. */
+  private static void keepAcl(Path live, Path staged) throws IOException {
+    if (Files.isRegularFile(live, LinkOption.NOFOLLOW_LINKS)
+        && Acls.has(live)
+        && Files.isRegularFile(staged, LinkOption.NOFOLLOW_LINKS)
+        && !Acls.has(staged)) {
+      Acls.copyWithin(live, staged, Stat.of(staged).permissions());
+    }
   }
 
   void deleteFile(String path) throws IOException {
@@ -96,10 +107,38 @@ final class OpenTree implements Closeable {
     above(path).deleteDirectory(name(path));
   }
 
-  /** Gives a directory the owner, the group and the mode that an entry says. */
+  /**
+   * Gives a directory the owner, the group and the mode of an entry. At no moment does it grant
+   * more than both the old and the new state do. A directory with an ACL keeps it.
+   */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
+    boolean hasAcl = restrict(path, directory);
+    if (hasAcl) {
+      owners.setOwner(view(path), directory);
+    } else {
+      owners.set(view(path), directory);
+    }
+  }
+
+  /**
+   * Removes the permissions of a directory's group and of others that an entry does not grant.
+   *
+   * @return whether the directory has an ACL
+   */
+  boolean restrict(String path, TreeEntry directory) throws IOException {
     steps.next("chmod " + path);
-    owners.set(view(path), directory);
+    try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
+      if (Acls.has(open.path())) {
+        Acls.copyWithin(open.path(), open.path(), directory.mode());
+        return true;
+      }
+      int had = Stat.of(open.path()).permissions();
+      int both = had & (directory.mode() | 0700);
+      if (both != had) {
+        Path unused = Files.setAttribute(open.path(), "unix:mode", both);
+      }
+      return false;
+    }
   }
 
   /** Gives a file the time that it should have, if it has another one and is as it was seen. */

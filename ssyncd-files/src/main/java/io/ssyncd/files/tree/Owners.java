@@ -104,11 +104,15 @@ final class Owners {
 
   /** Gives something the owner, the group and the mode that an entry says; links have no mode. */
   void set(PosixFileAttributeView view, TreeEntry entry) throws IOException {
-    view.setOwner(user(entry.owner()));
-    view.setGroup(group(entry.group()));
+    setOwner(view, entry);
     if (entry.type() != Type.LINK) {
       view.setPermissions(permissions(entry.mode()));
     }
+  }
+
+  void setOwner(PosixFileAttributeView view, TreeEntry entry) throws IOException {
+    view.setOwner(user(entry.owner()));
+    view.setGroup(group(entry.group()));
   }
 
   private static Set<PosixFilePermission> permissions(int mode) {

@@ -4,6 +4,7 @@ import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -54,6 +55,7 @@ final class Switching {
     if (!Files.isDirectory(own, LinkOption.NOFOLLOW_LINKS)) {
       Path unused = Files.createDirectory(own, OWNERS_ALONE);
     }
+    Acls.makePrivate(set.path(), TreeRules.OWN);
   }
 
   /**

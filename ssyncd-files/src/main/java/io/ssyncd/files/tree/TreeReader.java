@@ -7,6 +7,7 @@ import io.ssyncd.files.RefusedException.Reason;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.Withheld.Cause;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SeekableByteChannel;
@@ -102,14 +103,16 @@ final class TreeReader {
       if (isAsKnown(file, path, found)) {
         continue;
       }
-      boolean named = isText(file);
+      boolean named = FileNames.isText(file.getFileName());
       if (found.isOver() || file.endsWith(TreeRules.OWN)) {
         continue;
       }
       if (excludes.has(path)) {
         boolean unused = named && found.left.add(path);
       } else if (!named) {
-        found.object(unsafe(path, NO_NAME));
+        found.addMisnamed(above + FileNames.escaped(file), FileNames.notText(Cause.NAME));
+      } else if (FileNames.hasControlCharacter(path)) {
+        found.addMisnamed(above + FileNames.escaped(file), Cause.NAME);
       } else {
         readSafely(in, file, path, found);
       }
@@ -153,15 +156,24 @@ final class TreeReader {
     switch (stat.kind()) {
       case Stat.DIRECTORY -> readDirectory(in, file, path, stat, found);
       case Stat.FILE -> readFile(in, file, path, stat, found);
-      case Stat.LINK -> {
-        String target = Files.readSymbolicLink(file).toString();
-        if (TreeRules.leadsOut(home, path, target)) {
-          throw unsafe(path, "leads out of the set, to " + target + ": exclude it");
-        }
-        found.add(entry(Type.LINK, file, path, stat, null, target), stat);
-      }
+      case Stat.LINK -> readLink(file, path, stat, found);
       case Stat.SOCKET, Stat.PIPE -> found.left.add(path);
       default -> throw unsafe(path, "is a device: exclude it");
+    }
+  }
+
+  private void readLink(Path file, String path, Stat stat, Found found)
+      throws IOException, RefusedException {
+    Path bytes = Files.readSymbolicLink(file);
+    String target = bytes.toString();
+    boolean isText = FileNames.isTextTarget(bytes);
+    if (!isText || FileNames.hasControlCharacter(target)) {
+      found.strange.add(path);
+      found.withheld.put(path, isText ? Cause.TARGET : FileNames.notText(Cause.TARGET));
+    } else if (TreeRules.leadsOut(home, path, target)) {
+      throw unsafe(path, "leads out of the set, to " + target + ": exclude it");
+    } else {
+      found.add(entry(Type.LINK, file, path, stat, null, target), stat);
     }
   }
 
@@ -176,6 +188,7 @@ final class TreeReader {
       found.object(unsafe(path, "has the sticky bit, which other members would lack: exclude it"));
     }
     TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
+    boolean hasAcl = Acls.has(file);
     int before = found.entries.size();
     try (SecureDirectoryStream<Path> inner =
         in.newDirectoryStream(file.getFileName(), LinkOption.NOFOLLOW_LINKS)) {
@@ -183,13 +196,21 @@ final class TreeReader {
     }
     if (found.entries.size() > before || !found.abandoned.contains(path)) {
       found.add(entry, stat);
+      if (hasAcl) {
+        found.withheld.put(path, Cause.ACL);
+      }
     }
   }
 
-  /** Says so if its contents are not whole yet. */
+  /** Withholds the file if its contents may be incomplete, or if it has an ACL. */
   private void readFile(
       SecureDirectoryStream<Path> in, Path file, String path, Stat stat, Found found)
       throws IOException, RefusedException {
+    if (stat.size() > TreeRules.MOST_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
+      found.strange.add(path); // A growing log must not start to block the set at this size.
+      found.withheld.put(path, Cause.OPEN);
+      return;
+    }
     TreeRules.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.digest();
@@ -203,8 +224,10 @@ final class TreeReader {
       }
     }
     TreeEntry entry = entry(Type.FILE, file, path, stat, Contents.hash(digest), null);
-    if (NativeFiles.isBeingWritten(file) || !Stat.of(file).equals(stat)) {
-      found.object(new RefusedException(Reason.BUSY, path + " is still being written"));
+    if (Acls.has(file)) {
+      found.withheld.put(path, Cause.ACL);
+    } else if (NativeFiles.isBeingWritten(file) || !Stat.of(file).equals(stat)) {
+      found.withheld.put(path, Cause.OPEN);
     } else if (stat.isSettled(nowMs)) {
       known.put(path, new Known(stat, entry));
     }
@@ -251,15 +274,6 @@ final class TreeReader {
       } catch (InvalidPathException e) {
         throw unsafe(entry.path(), NO_NAME);
       }
-    }
-  }
-
-  /** Whether a name is the same after it was text: in some locales others would get another one. */
-  private static boolean isText(Path file) {
-    try {
-      return Path.of(file.toString()).equals(file);
-    } catch (InvalidPathException e) {
-      return false;
     }
   }
 

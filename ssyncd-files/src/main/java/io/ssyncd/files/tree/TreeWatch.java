@@ -32,9 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Says when to scan a tree. The kernel's events are a hint: which files they name does not matter,
- * and some are lost, so a scan is due from time to time whatever they say. Used by one thread, but
- * for {@link #isComplete} and {@link #overflows}.
+ * Says when to scan a tree. The kernel's events are a hint: some are lost, so a scan is due from
+ * time to time whatever they say. Used by one thread, but for {@link #isComplete} and {@link
+ * #overflows}.
  */
 final class TreeWatch implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(TreeWatch.class);
@@ -57,6 +57,15 @@ final class TreeWatch implements Closeable {
   private long changedNanos;
   private long scannedNanos;
   private Duration patience;
+  private final Settling settling;
+
+  /** Whether a restless path has changed since the last scan. That makes no scan due. */
+  private boolean restlessChanged;
+
+  /** Whether the last scan found an open file that the other edits still wait for. */
+  private boolean awaitsOpenFile;
+
+  private boolean scanBeganQuiet;
   private final AtomicLong overflows = new AtomicLong();
 
   /**
@@ -71,6 +80,7 @@ final class TreeWatch implements Closeable {
     this.settle = settle;
     this.nanos = nanos;
     this.patience = settle;
+    this.settling = new Settling(settle, nanos);
     this.service = open(root);
     this.place = place();
     this.scannedNanos = nanos.getAsLong();
@@ -95,16 +105,39 @@ final class TreeWatch implements Closeable {
   /** Whether anything has changed since the last scan, or may have without a word. */
   boolean hasNews() {
     note();
-    return changed || !complete;
+    return changed || restlessChanged || !complete;
   }
 
-  /** Whether nothing has changed for the time that edits need. */
+  /** Whether edits may be published: the tree has settled, or the time to wait for it is over. */
   boolean isSettled() {
     note();
+    return settling.isForced() || (!awaitsOpenFile && isQuiet());
+  }
+
+  private boolean isQuiet() {
     return nanos.getAsLong() - changedNanos >= settle.toNanos();
   }
 
-  private void note() {
+  /** Whether the last scan still describes what is to be published. */
+  boolean isScanCurrent() {
+    note();
+    return settling.isForced() || (!changed && complete);
+  }
+
+  Settling settling() {
+    return settling;
+  }
+
+  /** Processes the events that have arrived. */
+  void note() {
+    noteDuringScan();
+    if (!changed && isQuiet()) {
+      settling.endHold();
+    }
+  }
+
+  /** The same, but it ends no hold, because the scan may still find an open file. */
+  void noteDuringScan() {
     if (hear()) {
       again();
       patience = settle;
@@ -112,7 +145,8 @@ final class TreeWatch implements Closeable {
   }
 
   private long dueInNanos(long now) {
-    long anyway = (complete ? WATCHED : UNWATCHED).toNanos() - (now - scannedNanos);
+    long periodic = (complete ? WATCHED : UNWATCHED).toNanos() - (now - scannedNanos);
+    long anyway = Math.min(periodic, settling.dueInNanos(now));
     return changed ? Math.min(anyway, patience.toNanos() - (now - changedNanos)) : anyway;
   }
 
@@ -162,9 +196,10 @@ final class TreeWatch implements Closeable {
       for (WatchEvent<?> event : key.pollEvents()) {
         if (event.kind() == OVERFLOW) {
           long unused = overflows.incrementAndGet();
+          settling.changesLost();
           any = true;
         } else {
-          any |= !isLeftAlone(((Path) key.watchable()).resolve((Path) event.context()));
+          any |= delaysOthers(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
       if (!key.reset()) { // the directory is gone
@@ -179,17 +214,25 @@ final class TreeWatch implements Closeable {
     return first != null || service == null ? first : service.poll();
   }
 
-  /**
-   * Whether no version has it: a log file that is excluded would else keep the tree from settling.
-   */
-  private boolean isLeftAlone(Path file) {
-    return file.endsWith(TreeRules.OWN) || excludes.has(root.relativize(file).toString());
+  /** Records a change. Excluded and restless files do not keep the tree from settling. */
+  private boolean delaysOthers(Path file) {
+    String path = root.relativize(file).toString();
+    if (file.endsWith(TreeRules.OWN) || excludes.has(path)) {
+      return false;
+    }
+    boolean delays = settling.changed(path);
+    restlessChanged |= !delays;
+    return delays;
   }
 
   /** A scan begins: what changes from here on is for the next one. */
   void scanBegins() {
     note();
-    changed = false;
+    scanBeganQuiet = isQuiet();
+    settling.scanBegins(scanBeganQuiet);
+    // A scan that withholds changing files must be repeated once they have settled.
+    changed = settling.isChurning() && !scanBeganQuiet;
+    restlessChanged = false;
     scannedNanos = nanos.getAsLong();
   }
 
@@ -234,22 +277,36 @@ final class TreeWatch implements Closeable {
   private void again() {
     changed = true;
     changedNanos = nanos.getAsLong();
+    settling.hold();
   }
 
   /**
    * A scan has ended.
    *
-   * @param whole if not, it is asked for again, ever less: the end of a half-written file is not
-   *     told
+   * @param whole false if the scan failed; it is then repeated at growing intervals
    */
   void scanEnds(boolean whole) {
+    awaitsOpenFile = false;
     if (whole) {
       patience = settle;
     } else {
-      again();
-      Duration next = patience.multipliedBy(2).plusMillis(100);
-      patience = next.compareTo(WATCHED) < 0 ? next : WATCHED;
+      backOff();
     }
+    if (!whole || (scanBeganQuiet && !changed)) {
+      settling.endHold();
+    }
+  }
+
+  /** Ends a scan that must be repeated, because no event reports that a file was closed. */
+  void scanEndsWithOpenFile() {
+    awaitsOpenFile = true;
+    backOff();
+  }
+
+  private void backOff() {
+    again();
+    Duration next = patience.multipliedBy(2).plusMillis(100);
+    patience = next.compareTo(WATCHED) < 0 ? next : WATCHED;
   }
 
   boolean isComplete() {

@@ -799,6 +799,18 @@ public enum WarningCatalogue {
           + " (`collect = by-hand`) or for a quorum, or it was refused.",
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
           + " restore SET --last-known` undoes it."),
+  FILES_WITHHELD(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "Some files of a set are not replicated",
+      "Fix each file as the message says, or exclude it on all members.",
+      "The message names files that this host [leaves out of its"
+          + " versions](files.md#withheld-files): they keep changing, stay open for writing, have"
+          + " an ACL, or have a name that is not UTF-8 or has a control character. The rest of the"
+          + " set is replicated.",
+      "Fix each file as the message says, or add it to `exclude` on all members. The file is"
+          + " published, and the warning ends, when the cause is gone."),
   FILES_ASIDE(
       Topic.FILES,
       Severity.NOTICE,
@@ -824,10 +836,12 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Most files of a set have disappeared",
-      "Check the mount. If intended, run ssyncdctl files write SET --force.",
+      "Check the mount, then run ssyncdctl files restore SET --last-known.",
       "More than half of a set's files are gone on this host, its directory is missing, or another"
           + " file system is mounted there. The change is not published.",
-      "Mount the directory. If the change is intended, run `ssyncdctl files write SET --force`."),
+      "Mount or create the directory. `ssyncdctl files restore SET --last-known` brings deleted"
+          + " files back. `ssyncdctl files write SET --force` deletes them on all members"
+          + " instead."),
   FILES_ONE_COPY(
       Topic.FILES,
       Severity.DEGRADED,

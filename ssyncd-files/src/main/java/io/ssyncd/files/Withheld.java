@@ -1,0 +1,49 @@
+package io.ssyncd.files;
+
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * A path whose local state is left out of this host's versions. They carry the entry of the live
+ * version instead, or none if the path is new.
+ *
+ * @param path relative to the set; it contains no control characters, so it is safe to print
+ */
+public record Withheld(String path, Cause cause) {
+  private static final int MOST_NAMED = 5;
+
+  /** Why a path is withheld, and what the operator can do about it. */
+  public enum Cause {
+    OPEN("is still being written: close it, or exclude it"),
+    CHANGING("keeps changing: let it settle, or exclude it"),
+    NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
+    TARGET("links to a name that is not UTF-8 or has a control character: fix it, or exclude it"),
+    LOCALE("has a name or target that is not ASCII: start the daemon with LC_ALL=C.UTF-8"),
+    ACL("has an ACL, which is not replicated: remove it with setfacl -b, or exclude the path");
+
+    private final String text;
+
+    Cause(String text) {
+      this.text = text;
+    }
+  }
+
+  /** Names the first few paths with their causes, and counts the rest. */
+  public static String describe(List<Withheld> all) {
+    String named =
+        all.stream()
+            .limit(MOST_NAMED)
+            .map(each -> each.path + " " + each.cause.text)
+            .collect(Collectors.joining("; "));
+    return all.size() > MOST_NAMED ? named + "; and " + (all.size() - MOST_NAMED) + " more" : named;
+  }
+
+  /** Returns the refusal for a caller that needs these paths too. The list must not be empty. */
+  public static RefusedException refusal(String prefix, List<Withheld> all) {
+    boolean temporary =
+        all.stream().allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
+    return new RefusedException(
+        temporary ? RefusedException.Reason.BUSY : RefusedException.Reason.UNSAFE,
+        prefix + describe(all));
+  }
+}

@@ -1,0 +1,77 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Keeps POSIX ACLs from widening permissions. The group bits of a file with an ACL are the ACL's
+ * mask (acl(5)), so its mode without the ACL grants the group more than it had. Versions carry no
+ * ACLs: such a file is withheld, and keeps its ACL when a version replaces it.
+ */
+final class Acls {
+  static final String ACCESS = "system.posix_acl_access";
+  static final String DEFAULT = "system.posix_acl_default";
+
+  // The attribute is little-endian: version u32, then tag u16 | permissions u16 | id u32 for each
+  // entry. See linux/posix_acl_xattr.h and linux/posix_acl.h.
+  private static final int HEADER_BYTES = 4;
+  private static final int ENTRY_BYTES = 8;
+  private static final short OWNER = 0x01;
+  private static final short OWNING_GROUP = 0x04;
+  private static final short OTHERS = 0x20;
+
+  private static final int PRIVATE = 0700;
+
+  private Acls() {}
+
+  /** Returns whether a file has an access ACL. The kernel stores none that equals the mode. */
+  static boolean has(Path file) throws IOException {
+    return NativeFiles.attribute(file, ACCESS).length > 0;
+  }
+
+  /**
+   * Gives {@code to} the ACL of {@code from}. Named users and groups keep their access. The owning
+   * group and others get only what both the ACL and {@code mode} allow.
+   */
+  static void copyWithin(Path from, Path to, int mode) throws IOException {
+    ByteBuffer acl =
+        ByteBuffer.wrap(NativeFiles.attribute(from, ACCESS)).order(ByteOrder.LITTLE_ENDIAN);
+    for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
+      int had = acl.getShort(at + 2);
+      int gets =
+          switch (acl.getShort(at)) {
+            case OWNER -> mode >> 6;
+            case OWNING_GROUP -> had & (mode >> 3);
+            case OTHERS -> had & mode;
+            default -> had;
+          };
+      acl.putShort(at + 2, (short) (gets & 7));
+    }
+    if (acl.limit() > 0) {
+      NativeFiles.setAttribute(to, ACCESS, acl.array());
+    }
+  }
+
+  /**
+   * Closes a directory to everyone but this process's user, and stops new files in it from
+   * inheriting an ACL. It may have inherited one itself, or been opened by a recursive {@code
+   * chmod}, {@code chown} or {@code setfacl}.
+   */
+  static void makePrivate(Path parent, String name) throws IOException {
+    try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {
+      Path path = directory.path();
+      NativeFiles.removeAttribute(path, DEFAULT);
+      NativeFiles.removeAttribute(path, ACCESS);
+      Stat is = Stat.of(path);
+      if (is.uid() != NativeFiles.effectiveUid()) {
+        Path unused = Files.setAttribute(path, "unix:uid", NativeFiles.effectiveUid());
+      }
+      if (is.permissions() != PRIVATE) {
+        Path unused = Files.setAttribute(path, "unix:mode", PRIVATE);
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.Withheld;
+import io.ssyncd.files.Withheld.Cause;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * The live tree as this host would publish it. Each withheld path, with everything below it, is as
+ * the base version has it, so that it counts neither as an edit nor as a deletion.
+ */
+final class Snapshot {
+  private final Found found;
+  private final Mark base;
+  private final Map<String, Cause> causes;
+  private final Manifest manifest;
+  private final List<Withheld> withheld = new ArrayList<>();
+
+  /**
+   * Combines a reading with the version that the tree is at.
+   *
+   * @param changing paths to withhold in addition to those that the reader withheld
+   * @throws RefusedException if the result breaks a rule for versions
+   */
+  Snapshot(Found found, Mark base, Collection<String> changing) throws RefusedException {
+    this(found, base, found.withheld, changing);
+  }
+
+  private Snapshot(Found found, Mark base, Map<String, Cause> known, Collection<String> changing)
+      throws RefusedException {
+    found.checkPublishable();
+    this.found = found;
+    this.base = base;
+    this.causes = new TreeMap<>(known);
+    changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
+    boolean complete = causes.isEmpty() && found.misnamed.isEmpty();
+    this.manifest = complete ? found.manifest() : combine(base.manifest().byPath());
+  }
+
+  private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
+    Map<String, TreeEntry> all = new HashMap<>(found.entries);
+    all.keySet().removeIf(this::withholds);
+    // In a locale that cannot spell a name, the reader cannot tell which file it has skipped.
+    boolean blind = found.misnamed.containsValue(Cause.LOCALE);
+    for (TreeEntry entry : before.values()) {
+      if (withholds(entry.path()) || (blind && !FileNames.canEncode(entry.path()))) {
+        putWithParents(entry, before, all);
+      }
+    }
+    causes.forEach(
+        (path, cause) -> {
+          TreeEntry here = found.entries.get(path);
+          if (cause != Cause.CHANGING || here == null || !here.matches(before.get(path))) {
+            withheld.add(new Withheld(path, cause));
+          }
+        });
+    found.misnamed.forEach((path, cause) -> withheld.add(new Withheld(path, cause)));
+    Manifest combined = Manifest.of(all.values());
+    TreeRules.check(combined.entries());
+    return combined;
+  }
+
+  /** A directory that was deleted or replaced stays for as long as a withheld entry needs it. */
+  private static void putWithParents(
+      TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
+    all.put(entry.path(), entry);
+    TreeEntry parent = before.get(TreeRules.parent(entry.path()));
+    if (parent != null) {
+      TreeEntry now = all.get(parent.path());
+      if (now == null || now.type() != Type.DIRECTORY) {
+        putWithParents(parent, before, all);
+      }
+    }
+  }
+
+  /** Returns whether a path, or a directory above it, is one of {@code paths}. */
+  static boolean isAtOrBelow(Set<String> paths, String path) {
+    for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
+      if (paths.contains(at)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns the same reading with more paths withheld. */
+  Snapshot without(Collection<String> changing) throws RefusedException {
+    return new Snapshot(found, base, causes, changing);
+  }
+
+  boolean withholds(String path) {
+    return isAtOrBelow(causes.keySet(), path);
+  }
+
+  long baseVersion() {
+    return base.version();
+  }
+
+  Manifest manifest() {
+    return manifest;
+  }
+
+  /** Returns the paths to report. One that is rewritten with its published contents is not. */
+  List<Withheld> withheld() {
+    return List.copyOf(withheld);
+  }
+}

@@ -1,0 +1,269 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.Withheld;
+import io.ssyncd.files.Withheld.Cause;
+import io.ssyncd.testkit.Command;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Files that cannot be published, on a real disk. The test advances the tree's clock. */
+class WithholdingTest {
+  private static final Duration SETTLE = Duration.ofMillis(50);
+  private static final Duration LIMIT = Duration.ofSeconds(10);
+
+  @TempDir Path dir;
+  private final AtomicLong clock = new AtomicLong();
+  private TestHost host;
+  private TestHost other;
+  private DiskTree tree;
+  private Manifest base;
+  private int markers;
+
+  @BeforeEach
+  void begin() throws Exception {
+    host = new TestHost(dir.resolve("host"));
+    other = new TestHost(dir.resolve("other"));
+    base = other.write("shop.pem", "old").write("run/status", "0").write("a.cfg", "1").collect();
+    host.take(7, base, other);
+    host.close();
+    tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
+    tree.scan(false);
+    pass(SETTLE);
+    tree.scan(false);
+  }
+
+  @AfterEach
+  void end() {
+    tree.close();
+    other.close();
+  }
+
+  private void pass(Duration time) {
+    clock.addAndGet(time.toNanos());
+  }
+
+  /** Events arrive in order, so earlier ones have arrived when that of a new file has. */
+  private void awaitEvents() throws IOException {
+    String marker = "marker-" + markers++;
+    Files.createFile(host.etc.resolve(marker));
+    awaitEvent(marker);
+    clock.incrementAndGet();
+    Files.delete(host.etc.resolve(marker));
+    awaitEvent(marker);
+  }
+
+  private void awaitEvent(String path) {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .pollInSameThread()
+        .pollInterval(Duration.ofMillis(5))
+        .until(() -> tree.changedNanos(path) == clock.get());
+  }
+
+  private void settle() throws Exception {
+    awaitEvents();
+    pass(SETTLE);
+    assertThat(tree.isDue()).isTrue();
+    tree.scan(false);
+  }
+
+  /** Lets the limit pass, with {@code change} as the last of constant changes. */
+  private Manifest scanAtTheLimit(Change change) throws Exception {
+    awaitEvents();
+    pass(LIMIT);
+    change.run();
+    awaitEvents();
+    assertThat(tree.isDue()).isTrue();
+    awaitFileTimes();
+    tree.scan(false);
+    assertThat(tree.isSettled()).isTrue();
+    return tree.collectScanned(base);
+  }
+
+  /** A file's own time of change counts too, and it follows the real clock. */
+  private static void awaitFileTimes() {
+    long sinceMs = System.currentTimeMillis();
+    await().until(() -> System.currentTimeMillis() > sinceMs + SETTLE.toMillis());
+  }
+
+  private interface Change {
+    void run() throws Exception;
+  }
+
+  private static void assertHas(Manifest manifest, String path, String text) {
+    assertThat(manifest.byPath().get(path).hash())
+        .as(path)
+        .isEqualTo(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
+  }
+
+  private void shell(String script) throws Exception {
+    Command.run(List.of("sh", "-ec", "cd \"$0\"; " + script, host.etc.toString())).ok();
+  }
+
+  @Test
+  void publishesTheRestWhileAFileKeepsChanging() throws Exception {
+    host.write("shop.pem", "new").write("run/status", "1");
+    awaitEvents();
+    assertThat(tree.isSettled()).isFalse();
+
+    Manifest next = scanAtTheLimit(() -> host.write("run/status", "2"));
+
+    assertHas(next, "shop.pem", "new");
+    assertHas(next, "run/status", "0");
+    assertThat(tree.withheld()).containsExactly(new Withheld("run/status", Cause.CHANGING));
+
+    pass(SETTLE);
+    assertThat(tree.isDue()).isTrue();
+    assertHas(tree.scan(false), "run/status", "2");
+    assertThat(tree.withheld()).isEmpty();
+  }
+
+  @Test
+  void aWithheldFileDoesNotDelayLaterEdits() throws Exception {
+    scanAtTheLimit(() -> host.write("run/status", "1"));
+    host.write("shop.pem", "new");
+    awaitEvents();
+    pass(SETTLE);
+    host.write("run/status", "2");
+    awaitEvent("run/status");
+
+    assertThat(tree.isDue()).isTrue();
+    tree.scan(false);
+
+    assertThat(tree.isSettled()).isTrue();
+    assertHas(tree.collectScanned(base), "shop.pem", "new");
+    assertHas(tree.collectScanned(base), "run/status", "0");
+    assertHas(tree.collect(base, false), "run/status", "2");
+    assertThat(tree.omitted()).as("files write takes a closed file as it is").isEmpty();
+  }
+
+  @Test
+  void aFileBetweenDeletionAndRewriteIsNoDeletion() throws Exception {
+    Manifest next = scanAtTheLimit(() -> StagedTree.deleteAll(host.etc.resolve("run")));
+
+    assertThat(next).isEqualTo(base);
+    assertThat(tree.read()).isEqualTo(base);
+
+    settle();
+    assertThat(tree.collectScanned(base).byPath()).containsOnlyKeys("a.cfg", "shop.pem");
+  }
+
+  @Test
+  void shortLivedFilesWithNewNamesDelayEachEditOnlyUntilTheLimit() throws Exception {
+    for (int round = 0; round < 3; round++) {
+      String name = "tmp-" + round;
+      host.write("shop.pem", name);
+
+      Manifest next = scanAtTheLimit(() -> host.write(name, "x").write(name + ".d/in", "x"));
+
+      assertHas(next, "shop.pem", name);
+      assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
+      assertThat(tree.withheld()).contains(new Withheld(name, Cause.CHANGING));
+      shell("rm -r tmp-*");
+    }
+  }
+
+  @Test
+  void waitsForAnOpenFileUntilTheLimitAndPublishesItOnceClosed() throws Exception {
+    try (OutputStream writer = Files.newOutputStream(host.etc.resolve("a.cfg"))) {
+      writer.write('h');
+      host.write("shop.pem", "new");
+      settle();
+      pass(SETTLE);
+      assertThat(tree.isSettled()).isFalse();
+      assertThat(tree.withheld()).isEmpty();
+      assertThatThrownBy(() -> tree.collect(base, false)).hasMessageContaining("a.cfg is still");
+
+      Manifest next = scanAtTheLimit(() -> {});
+
+      assertHas(next, "shop.pem", "new");
+      assertHas(next, "a.cfg", "1");
+      assertThat(tree.withheld()).containsExactly(new Withheld("a.cfg", Cause.OPEN));
+      settle();
+      assertThat(tree.isSettled()).isTrue();
+      assertThat(tree.collect(base, false)).isEqualTo(next);
+      assertThat(tree.omitted()).isEqualTo(tree.withheld());
+    }
+    pass(LIMIT.dividedBy(2));
+    assertThat(tree.isDue()).isTrue();
+    assertHas(tree.scan(false), "a.cfg", "h");
+    assertThat(tree.withheld()).isEmpty();
+  }
+
+  @Test
+  void anOpenLogBeyondTheSizeLimitIsWithheld() throws Exception {
+    try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
+      log.setLength(TreeRules.MOST_FILE_BYTES + 1);
+
+      assertThat(scanAtTheLimit(() -> {})).isEqualTo(base);
+      assertThat(tree.withheld()).containsExactly(new Withheld("log", Cause.OPEN));
+    }
+  }
+
+  @Test
+  void withholdsUnusualNamesAtOnceAndEscapesThem() throws Exception {
+    shell("touch \"$(printf 'caf\\351.html')\" \"$(printf 'a\\033b')\"; echo new > shop.pem");
+    shell("ln -s \"$(printf 'caf\\351.html')\" link");
+
+    Manifest next = tree.scan(false);
+
+    assertHas(next, "shop.pem", "new\n");
+    assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
+    assertThat(tree.withheld())
+        .containsExactlyInAnyOrder(
+            new Withheld("a\\x1Bb", Cause.NAME),
+            new Withheld("caf\\xE9.html", FileNames.notText(Cause.NAME)),
+            new Withheld("link", FileNames.notText(Cause.TARGET)));
+    assertThatThrownBy(() -> other.tree().collect(host.etc, base, false))
+        .as("--from takes all or nothing")
+        .hasMessageContaining("caf\\xE9.html");
+  }
+
+  @Test
+  void anUnusualNameSurvivesTheDeletionOfItsDirectory() throws Exception {
+    shell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
+    StagedTree.deleteAll(other.etc.resolve("run"));
+    Manifest next = other.collect();
+
+    host.fetch(next, other);
+    tree.stage(8, next);
+    tree.switchTo(8, next, null);
+
+    shell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
+    assertThat(tree.scan(false)).isEqualTo(next);
+    assertThat(tree.withheld()).map(Withheld::path).containsExactly("run/a\\x09b", "run/caf\\xE9");
+  }
+
+  /** certbot holds its lock open for writing while it runs a deploy hook. */
+  @Test
+  void ignoresTheLockOfCertbot() throws Exception {
+    try (OutputStream lock = Files.newOutputStream(host.etc.resolve(".certbot.lock"))) {
+      lock.flush();
+      host.write("shop.pem", "new");
+
+      Manifest next = tree.collect(base, false);
+
+      assertHas(next, "shop.pem", "new");
+      assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
+      assertThat(tree.omitted()).isEmpty();
+    }
+  }
+}
