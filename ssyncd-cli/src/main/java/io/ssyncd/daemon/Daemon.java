@@ -181,7 +181,7 @@ final class Daemon {
       if (set.isHeldBy(log.member(), log.self().witness())) {
         reload.with(
             Pattern.quote(ConfigUtil.joinPath("files", "sets", set.name()))
-                + "\\.(check|reload|collect|exclude|settle|keep)",
+                + "\\.(check|reload|collect|only|exclude|settle|keep)",
             (next, changed) -> sets.exchange(set, next.files().orElse(List.of())));
       }
     }

@@ -17,6 +17,8 @@ import java.util.List;
  * @param exclude names and paths that are left alone, with {@code *} and {@code ?}
  * @param settle for how long nothing has to change before a tree is taken for whole
  * @param keep how many versions are kept
+ * @param only the names directly in {@code path} that belong to the set, with {@code *} and {@code
+ *     ?}; empty for all
  */
 public record FileSet(
     String name,
@@ -27,7 +29,8 @@ public record FileSet(
     boolean auto,
     List<String> exclude,
     Duration settle,
-    int keep) {
+    int keep,
+    List<String> only) {
   /** Sets of a cluster. */
   public static final int MOST_SETS = 32;
 
@@ -36,6 +39,21 @@ public record FileSet(
     check = List.copyOf(check);
     reload = List.copyOf(reload);
     exclude = List.copyOf(exclude);
+    only = List.copyOf(only);
+  }
+
+  /** Creates a set of a whole directory. */
+  public FileSet(
+      String name,
+      Path path,
+      List<String> members,
+      List<String> check,
+      List<String> reload,
+      boolean auto,
+      List<String> exclude,
+      Duration settle,
+      int keep) {
+    this(name, path, members, check, reload, auto, exclude, settle, keep, List.of());
   }
 
   /** Whether a member holds it. */

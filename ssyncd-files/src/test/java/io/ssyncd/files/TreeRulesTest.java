@@ -123,6 +123,16 @@ class TreeRulesTest {
     refuses(Reason.BOUND, deep.toArray(TreeEntry[]::new));
   }
 
+  @Test
+  void aRefusalGivesAReadableLimitAndPointsToDatasets() {
+    assertThatThrownBy(() -> TreeRules.check(List.of(files(TreeRules.MOST_FILES + 1, 1))))
+        .hasMessageContainingAll("10,000 files", "docs/datasets.md", "stopped at 010000");
+    assertThatThrownBy(() -> TreeRules.check(List.of(files(7, TreeRules.MOST_FILE_BYTES))))
+        .hasMessageContainingAll("100 MiB", "docs/datasets.md", "stopped at 000006");
+    assertThatThrownBy(() -> TreeRules.checkSize("video", TreeRules.MOST_FILE_BYTES + 1))
+        .hasMessageContainingAll("video", "16 MiB", "docs/datasets.md");
+  }
+
   private static TreeEntry[] files(int count, long size) {
     return IntStream.range(0, count)
         .mapToObj(i -> entry(String.format("%06d", i), Type.FILE, 0640, size, HASH, null))

@@ -89,7 +89,8 @@ public final class FilesPart implements ServicePart {
             found.auto(),
             found.exclude(),
             found.settle(),
-            found.keep()));
+            found.keep(),
+            found.only()));
   }
 
   @Override

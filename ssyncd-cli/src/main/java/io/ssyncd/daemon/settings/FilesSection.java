@@ -90,6 +90,7 @@ final class FilesSection {
     if (!Set.of("auto", "by-hand").contains(collect)) {
       set.wrong("collect", "is one of [auto, by-hand], not \"" + collect + "\"");
     }
+    List<String> only = only(set);
     List<String> exclude = exclude(set, path);
     Duration settle =
         set.duration(
@@ -99,7 +100,16 @@ final class FilesSection {
     return named
         ? Optional.of(
             new FileSet(
-                name, path, members, check, reload, collect.equals("auto"), exclude, settle, keep))
+                name,
+                path,
+                members,
+                check,
+                reload,
+                collect.equals("auto"),
+                exclude,
+                settle,
+                keep,
+                only))
         : Optional.empty();
   }
 
@@ -147,6 +157,28 @@ final class FilesSection {
                           set.name(key) + " cannot be run as it is: " + why)));
     }
     return command;
+  }
+
+  private static List<String> only(Section set) {
+    List<String> only = set.strings("only", List.of());
+    if (only.isEmpty() && set.has("only")) {
+      set.wrong("only", "is empty; remove it to select the whole directory");
+    } else if (only.size() > MOST_PATTERNS) {
+      set.wrong("only", "has more than " + MOST_PATTERNS + " patterns");
+    }
+    for (String each : only) {
+      if (each.length() > MOST_PATTERN_CHARS) {
+        set.wrong("only", "has a pattern of more than " + MOST_PATTERN_CHARS + " characters");
+      } else if (!each.matches("[^/]+/?") || each.matches("\\.\\.?/?") || each.contains("**")) {
+        set.wrong(
+            "only",
+            "has \""
+                + each
+                + "\": give a name directly in path, such as \"haproxy.cfg\" or \"*.map\". A"
+                + " directory is selected with everything in it");
+      }
+    }
+    return only;
   }
 
   /** Patterns that match nothing, or everything, are mistakes that nobody would notice. */

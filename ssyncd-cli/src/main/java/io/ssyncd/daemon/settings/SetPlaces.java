@@ -84,7 +84,7 @@ final class SetPlaces {
    */
   Optional<String> objection(String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
-        ? Optional.of("is no directory: name the one that it is in, and exclude the others")
+        ? Optional.of("is no directory: name the one that it is in, and select the file with only")
         : take("that of set " + name, path, programs);
   }
 

@@ -155,6 +155,10 @@ final class SettingTexts {
         "auto or by-hand. With by-hand an edit stays on its host, and is reported, until ssyncdctl"
             + " files write.");
     add(
+        "files.sets.NAME.only",
+        "Names directly in path, with * and ?. If given, nothing else there is replicated or"
+            + " changed.");
+    add(
         "files.sets.NAME.exclude",
         "Names, or paths below path, that are left alone on each member, with * and ?; temporary"
             + " files of editors are anyway.");

@@ -89,6 +89,7 @@ class FilesSectionTest {
             path = /srv/haproxy, members = [lb2, lb1]
             check = [/bin/sh, -c, "test -e /srv/haproxy/haproxy.cfg"], reload = /bin/true
             collect = by-hand, exclude = ["*.state", "cache/"], settle = 3 s, keep = 5
+            only = [haproxy.cfg, "*.map", certs/]
           }
           "web.1" { path = /srv/web }
         }
@@ -107,7 +108,8 @@ class FilesSectionTest {
                 false,
                 List.of("*.state", "cache/"),
                 Duration.ofSeconds(3),
-                5),
+                5,
+                List.of("haproxy.cfg", "*.map", "certs/")),
             new FileSet(
                 "web.1",
                 Path.of("/srv/web"),
@@ -152,6 +154,11 @@ class FilesSectionTest {
             + " \"/srv/x/a\": say it from path on",
         "sets { x { path = /srv/x, exclude = [a/a/../a] } } | files.sets.x.exclude has"
             + " \"a/a/../a\": say it from path on",
+        "sets { x { path = /etc, only = [hosts] } } | files.sets.x.path is a directory of the"
+            + " system",
+        "sets { x { path = /srv/x, only = [] } } | files.sets.x.only is empty",
+        "sets { x { path = /srv/x, only = [a/b] } } | files.sets.x.only has \"a/b\": give a name",
+        "sets { x { path = /srv/x, only = [\"..\"] } } | files.sets.x.only has \"..\": give a name",
         "sets { x { path = /srv/x, settle = 1 ms } } | files.sets.x.settle is 100 ms to",
         "sets { x { path = /srv/x, keep = 1 } } | files.sets.x.keep is 2 to 100, not 1",
         "sets { x { path = /srv/x, chekc = /bin/true } } | files.sets.x.chekc is unknown; did you"

@@ -5,7 +5,6 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.node.ClusterLink;
 import java.nio.file.Path;
 import java.util.Collections;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -69,30 +68,9 @@ final class HostSets implements AutoCloseable {
   }
 
   private LocalSet open(FileSet set) {
+    SetMemory memory = new SetMemory(directory.resolve(set.name() + ".set"));
     return new LocalSet(
-        trees.apply(set),
-        new SetMemory(directory.resolve(set.name() + ".set")),
-        shared,
-        () -> leftOutOtherwise(set));
-  }
-
-  /** Where members leave out other files, what one of them lacks would be deleted on the rest. */
-  private String leftOutOtherwise(FileSet set) {
-    List<String> others =
-        Peers.members(shared.link(), set).stream()
-            .filter(member -> !member.self() && member.reachable())
-            .filter(member -> isLeftOutOtherwise(peers.state(member, set.name()), set))
-            .map(ClusterLink.Member::name)
-            .toList();
-    return others.isEmpty()
-        ? ""
-        : "exclude is another one on "
-            + String.join(", ", others)
-            + ": make it the same, and ssyncdctl reload there";
-  }
-
-  private static boolean isLeftOutOtherwise(@Nullable MemberState its, FileSet set) {
-    return its != null && its.setup().differences(Setup.of(set)).contains(Setup.EXCLUDE);
+        trees.apply(set), memory, shared, new Agreement(set, shared.link(), peers, memory));
   }
 
   /** Has a set go on by another configuration, once nothing is under way that this host began. */

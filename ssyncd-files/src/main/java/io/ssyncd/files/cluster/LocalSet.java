@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +35,7 @@ final class LocalSet implements AutoCloseable {
   private final Publishing publishing;
   private final Edits edits;
   private final SetMemory memory;
+  private final Agreement agreement;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final Thread thread;
 
@@ -54,23 +54,20 @@ final class LocalSet implements AutoCloseable {
   private volatile @Nullable Runnable replacement;
   private volatile List<Path> aside = List.of();
 
-  /**
-   * Does nothing before {@link #start}, and does not look at the disk.
-   *
-   * @param objection why nobody may publish now; empty if everybody may
-   */
-  LocalSet(LocalTree tree, SetMemory memory, Shared shared, Supplier<String> objection) {
+  /** Does nothing before {@link #start}, and does not look at the disk. */
+  LocalSet(LocalTree tree, SetMemory memory, Shared shared, Agreement agreement) {
     this.name = tree.set().name();
     this.tree = tree;
     this.shared = shared;
     Proposals proposals = new Proposals(shared.self());
     this.steps = new MemberSteps(tree, memory, shared, proposals, this::tell);
-    this.publishing = new Publishing(tree, shared, proposals, objection, this::execute);
+    this.publishing = new Publishing(tree, shared, proposals, agreement::objection, this::execute);
     this.edits = new Edits(tree, shared, publishing);
     this.setup = Setup.of(tree.set());
     this.state = blank();
     this.thread = ClusterFiles.thread(this::run, "files-" + name);
     this.memory = memory;
+    this.agreement = agreement;
   }
 
   void start() {
@@ -197,6 +194,7 @@ final class LocalSet implements AutoCloseable {
         }
         publishing.tell();
         tell();
+        agreement.observe();
         Duration most = compared ? shared.tuning().look() : shared.tuning().retry();
         pauseMs = Math.min(tree.dueInMs(), most.toMillis());
       } catch (InterruptedException e) {

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -122,7 +123,9 @@ abstract class OperatorSets implements FileSets {
   private static CompletableFuture<SetVersion> failIfIncomplete(
       SetVersion version, List<Withheld> omitted, boolean dryRun) {
     boolean accepted =
-        dryRun ? version.why().isEmpty() : version.state() == SetVersion.State.PROVEN;
+        dryRun
+            ? Objects.toString(version.why(), "").isEmpty()
+            : version.state() == SetVersion.State.PROVEN;
     if (omitted.isEmpty() || !accepted) {
       return CompletableFuture.completedFuture(version);
     }

@@ -14,6 +14,8 @@ import java.nio.file.StandardCopyOption;
 import java.util.HexFormat;
 import java.util.Objects;
 import java.util.Properties;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +28,7 @@ final class SetMemory {
   private static final Logger log = LoggerFactory.getLogger(SetMemory.class);
 
   private static final String RELOADED = "reloaded";
+  private static final String AGREED = "agreed.";
   private static final String MANIFEST = "manifest.";
 
   private final Path file;
@@ -70,6 +73,24 @@ final class SetMemory {
     next.keySet()
         .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
     next.setProperty(MANIFEST + to, manifest.toString());
+    write(next);
+  }
+
+  /** Returns the members that last reported this selection: see {@link Agreement}. */
+  Set<String> agreed(int selection) {
+    return lines.stringPropertyNames().stream()
+        .filter(
+            key ->
+                key.startsWith(AGREED)
+                    && lines.getProperty(key).equals(Integer.toString(selection)))
+        .map(key -> key.substring(AGREED.length()))
+        .collect(Collectors.toSet());
+  }
+
+  void agreed(int selection, Set<String> members) throws IOException {
+    Properties next = copy();
+    next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
+    members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(selection)));
     write(next);
   }
 

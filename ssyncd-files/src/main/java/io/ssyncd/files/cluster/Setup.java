@@ -20,12 +20,13 @@ import org.slf4j.LoggerFactory;
  * @param directory the same for members that use one directory of one host; empty if unknown
  */
 record Setup(List<Integer> values, String directory) {
-  static final String EXCLUDE = "exclude";
+  /** The two keys share one value, so that 1.0.0 sees {@code only} as a different exclude. */
+  static final String SELECTION = "exclude or only";
 
   private static final Logger log = LoggerFactory.getLogger(Setup.class);
 
   private static final List<String> KEYS =
-      List.of("path", "members", "check", "reload", "collect", EXCLUDE, "settle", "keep");
+      List.of("path", "members", "check", "reload", "collect", SELECTION, "settle", "keep");
 
   /** Without a look at the disk. */
   static Setup of(FileSet set) {
@@ -36,7 +37,7 @@ record Setup(List<Integer> values, String directory) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                set.exclude(),
+                set.only().isEmpty() ? set.exclude() : List.of(set.exclude(), set.only()),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
@@ -66,6 +67,11 @@ record Setup(List<Integer> values, String directory) {
   /** Returns whether {@code members} is empty, so that every balancer is meant to hold the set. */
   boolean isForAllBalancers() {
     return values.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
+  }
+
+  /** Returns the hash of {@code exclude} and {@code only}. */
+  int selection() {
+    return values.get(KEYS.indexOf(SELECTION));
   }
 
   boolean sharesDirectoryWith(Setup other) {

@@ -62,7 +62,7 @@ public final class DiskTree implements LocalTree {
     this.blobs = blobs;
     this.steps = steps;
     this.own = set.path().resolve(TreeRules.OWN);
-    this.excludes = new Excludes(set.exclude());
+    this.excludes = new Excludes(set.exclude(), set.only());
     this.reader = new TreeReader(set.path(), set.path(), excludes, blobs.pace);
     this.watch = new TreeWatch(set.path(), excludes, set.settle(), nanos);
     this.snapshots = new Snapshots(set.path(), watch, new Collector(blobs));
@@ -168,7 +168,7 @@ public final class DiskTree implements LocalTree {
   private Snapshot collectLive(Snapshot read, Manifest before, boolean force)
       throws IOException, RefusedException {
     if (!force) {
-      Collector.checkShrunk(before, read.manifest());
+      Collector.checkShrunk(excludes.selected(before), read.manifest());
     }
     Snapshot stored = snapshots.store(read);
     check(stored.manifest());
@@ -182,7 +182,7 @@ public final class DiskTree implements LocalTree {
     Manifest next =
         new TreeReader(from, set.path(), excludes, blobs.pace).read(true, Set.of()).manifest();
     if (!force) {
-      Collector.checkShrunk(before, next);
+      Collector.checkShrunk(excludes.selected(before), next);
     }
     List<String> changed = new Collector(blobs).keep(from, next);
     if (!changed.isEmpty()) {
@@ -230,19 +230,20 @@ public final class DiskTree implements LocalTree {
       return; // it was, a moment ago, and is live: nothing of it lacks
     }
     TreeRules.check(next.entries());
-    TreeRules.checkLinks(next.entries(), set.path().toString());
-    TreeReader.checkNames(next);
+    Manifest selected = excludes.selected(next);
+    TreeRules.checkLinks(selected.entries(), set.path().toString());
+    TreeReader.checkNames(selected);
     Found live = current();
     if (live == null) {
       live = reader.read(false, marks.live().abandoned());
     }
     live.checkReplaceable();
-    blobs.checkRoom(set.path(), next);
+    blobs.checkRoom(set.path(), selected);
     switching.makeOwn();
-    new Owners().check(next, own);
+    new Owners().check(selected, own);
     StagedTree staged = staged(version);
     try {
-      staged.fill(next, live, programs, done);
+      staged.fill(selected, live, programs, done);
       blobs.sync();
       NativeFiles.sync(own);
     } catch (IOException | RefusedException e) {

@@ -1,5 +1,6 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Manifest;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -10,6 +11,8 @@ import java.util.regex.Pattern;
  *
  * <p>A pattern with a slash is a path from the tree's directory on, another one a name anywhere;
  * {@code *} and {@code ?} stand for no slash. Of a directory, all that is in it is left alone too.
+ *
+ * <p>If the set has {@code only} patterns, every other name at the top of the tree is left alone.
  */
 final class Excludes {
   private static final Pattern TEMPORARY =
@@ -26,8 +29,14 @@ final class Excludes {
 
   private final List<Pattern> names;
   private final List<Pattern> paths;
+  private final List<Pattern> only;
 
   Excludes(List<String> patterns) {
+    this(patterns, List.of());
+  }
+
+  Excludes(List<String> patterns, List<String> only) {
+    this.only = only.stream().map(Excludes::compile).toList();
     names = patterns.stream().filter(each -> !isPath(each)).map(Excludes::compile).toList();
     paths = patterns.stream().filter(Excludes::isPath).map(Excludes::compile).toList();
   }
@@ -50,9 +59,29 @@ final class Excludes {
   /** Whether an entry is left alone whose directory is not. */
   boolean has(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
-    return isTemporary(name)
+    return !isSelected(path)
+        || isTemporary(name)
         || names.stream().anyMatch(each -> each.matcher(name).matches())
         || paths.stream().anyMatch(each -> each.matcher(path).matches());
+  }
+
+  private boolean isSelected(String path) {
+    if (only.isEmpty()) {
+      return true;
+    }
+    int slash = path.indexOf('/');
+    String top = slash < 0 ? path : path.substring(0, slash);
+    return only.stream().anyMatch(each -> each.matcher(top).matches());
+  }
+
+  /**
+   * Returns the part of a version that {@code only} selects. A version has more if it is older than
+   * the setting, or if its author lacked the setting.
+   */
+  Manifest selected(Manifest version) {
+    return only.isEmpty()
+        ? version
+        : new Manifest(version.entries().stream().filter(each -> isSelected(each.path())).toList());
   }
 
   static boolean isTemporary(String name) {

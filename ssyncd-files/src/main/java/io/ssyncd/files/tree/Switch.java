@@ -38,6 +38,10 @@ final class Switch {
   private final Set<String> abandoned = new TreeSet<>();
   private final Set<String> brought = new HashSet<>();
   private final List<String> undone = new ArrayList<>();
+
+  /** Directories that gain permissions. They do so last, once the files they hid are gone. */
+  private final List<TreeEntry> toOpen = new ArrayList<>();
+
   private boolean putAside;
 
   /**
@@ -96,6 +100,9 @@ final class Switch {
       if (!wanted.containsKey(path)) {
         remove(path, false);
       }
+    }
+    for (TreeEntry directory : toOpen) {
+      tree.setOwnerAndMode(directory.path(), directory);
     }
   }
 
@@ -169,7 +176,12 @@ final class Switch {
       bringDirectory(entry);
     } else if (!entry.matches(live.entries.get(entry.path()))) {
       noteIfUndone(entry, live.entries.get(entry.path()));
-      tree.setOwnerAndMode(entry.path(), entry);
+      if ((entry.mode() & ~Stat.of(root.resolve(entry.path())).permissions()) == 0) {
+        tree.setOwnerAndMode(entry.path(), entry);
+      } else {
+        boolean unused = tree.restrict(entry.path(), entry);
+        toOpen.add(entry);
+      }
     }
   }
 

@@ -95,7 +95,8 @@ final class Switching {
     try (OpenTree tree = new OpenTree(set.path(), steps);
         OpenTree home = new OpenTree(own, steps)) {
       Found live = found == null ? reader.read(false, next.abandoned()) : found;
-      way = new Switch(set.path(), live, next, before, staged, aside, tree, home);
+      Mark selected = new Mark(next.version(), next.abandoned(), reader.selected(next.manifest()));
+      way = new Switch(set.path(), live, selected, before, staged, aside, tree, home);
       way.run();
     } catch (RefusedException e) {
       throw new IOException(e.getMessage(), e); // the directory is gone

@@ -95,6 +95,11 @@ final class TreeReader {
     }
   }
 
+  /** See {@link Excludes#selected}. */
+  Manifest selected(Manifest version) {
+    return excludes.selected(version);
+  }
+
   private void readAll(SecureDirectoryStream<Path> in, String above, Found found)
       throws IOException {
     for (Path file : in) {

@@ -308,7 +308,7 @@ class FileSetsTest {
     cluster.sets("b").exchange(cluster.leavingOut("local"));
     awaitThat("it is said", () -> warnings("a").contains("files-differ"));
     cluster.host("a").edit("index", "more");
-    assertThat(refusal(cluster.publish("a"))).hasMessageContaining("exclude is another one on b");
+    assertThat(refusal(cluster.publish("a"))).hasMessageContaining("exclude or only differs on b");
     cluster.sets("a").exchange(cluster.leavingOut("local"));
     awaitThat("they agree", () -> !warnings("a").contains("files-differ"));
     assertThat(cluster.publish("a", "index", "more").state()).isEqualTo(State.PROVEN);

@@ -45,6 +45,9 @@ final class FilesCluster implements AutoCloseable {
   private final Path directory;
   private final boolean auto;
 
+  /** The {@code only} patterns of the members that start from now on. */
+  List<String> only = List.of();
+
   FilesCluster(Path directory, boolean auto, String... names) throws LogRefusedException {
     this.directory = directory;
     this.auto = auto;
@@ -78,7 +81,8 @@ final class FilesCluster implements AutoCloseable {
         auto,
         List.of(names),
         Duration.ZERO,
-        100);
+        100,
+        only);
   }
 
   private List<ClusterService> files(String name) {

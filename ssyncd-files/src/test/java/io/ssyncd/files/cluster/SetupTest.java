@@ -25,6 +25,20 @@ class SetupTest {
         .containsExactly("path", "reload", "keep");
   }
 
+  /** 1.0.0 publishes nothing while its value for exclude differs from another member's. */
+  @Test
+  void onlyChangesTheValueThatOlderReleasesCompareForExclude() {
+    List<String> none = List.of();
+    List<String> exclude = List.of("*.state");
+    Path path = Path.of("/srv/web");
+    FileSet whole = new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10);
+    FileSet part =
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of("a"));
+
+    assertThat(Setup.of(whole).values()).hasSize(8).element(5).isEqualTo("[*.state]".hashCode());
+    assertThat(Setup.of(part).differences(Setup.of(whole))).containsExactly("exclude or only");
+  }
+
   @Test
   void oneDirectoryIsKnownByWhateverName(@TempDir Path dir) throws Exception {
     Setup setup = of("/srv/web", List.of(), 10);

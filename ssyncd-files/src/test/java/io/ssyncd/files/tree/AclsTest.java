@@ -143,6 +143,26 @@ class AclsTest {
         .isEqualTo(acl(0600, 4));
   }
 
+  @Test
+  void aDirectoryIsOpenedOnlyAfterTheFilesItHidAreGone() throws Exception {
+    chmod(one.write("dir/secret", "1").write("dir/page", "1").etc.resolve("dir"), 0700);
+    two.take(7, one.collect(), one);
+    Files.delete(one.etc.resolve("dir/secret"));
+    chmod(one.etc.resolve("dir"), 0755);
+    List<Integer> modes = new ArrayList<>();
+    two.open(
+        step -> {
+          if (Files.exists(two.etc.resolve("dir/secret"))) {
+            modes.add(permissions(two.etc.resolve("dir")));
+          }
+        });
+
+    two.take(8, one.collect(), one);
+
+    assertThat(modes).containsOnly(0700);
+    assertThat(permissions(two.etc.resolve("dir"))).isEqualTo(0755);
+  }
+
   /** A copy of a 0644 file from a 0700 directory, and a staged file, are safe only behind it. */
   @Test
   void ssyncdsOwnDirectoryIsClosedBeforeAnythingIsWrittenThere() throws Exception {

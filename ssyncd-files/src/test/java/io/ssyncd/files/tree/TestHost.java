@@ -18,6 +18,7 @@ final class TestHost implements AutoCloseable {
   final DiskBlobs blobs;
   final List<String> check = new ArrayList<>();
   final List<String> reload = new ArrayList<>();
+  final List<String> only = new ArrayList<>();
   Duration settle = Duration.ofMillis(50);
   private DiskTree tree;
 
@@ -28,7 +29,7 @@ final class TestHost implements AutoCloseable {
 
   FileSet set() {
     return new FileSet(
-        "etc", etc, List.of(), check, reload, true, List.of("*.sock", "local"), settle, 3);
+        "etc", etc, List.of(), check, reload, true, List.of("*.sock", "local"), settle, 3, only);
   }
 
   DiskTree tree() {

@@ -1,0 +1,93 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.FileSet;
+import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * Stops publication while members select different files, because a member deletes what it selects
+ * and a version lacks. Used by the set's thread only.
+ *
+ * <p>With {@code only}, that could be most of a directory, and 1.0.0 does not know the setting. So
+ * every member must have reported the same selection, even one that is unreachable now. The reports
+ * are stored, so that a restart during another member's outage does not stop publication.
+ */
+final class Agreement {
+  private final FileSet set;
+  private final Setup own;
+  private final ClusterLink link;
+  private final Peers peers;
+  private final SetMemory memory;
+
+  Agreement(FileSet set, ClusterLink link, Peers peers, SetMemory memory) {
+    this.set = set;
+    this.own = Setup.of(set);
+    this.link = link;
+    this.peers = peers;
+    this.memory = memory;
+  }
+
+  private List<ClusterLink.Member> others() {
+    return Peers.members(link, set).stream().filter(member -> !member.self()).toList();
+  }
+
+  private boolean differs(ClusterLink.Member member) {
+    MemberState its = peers.state(member, set.name());
+    return its != null && its.setup().selection() != own.selection();
+  }
+
+  /** Stores which members last reported this member's selection. */
+  void observe() {
+    if (set.only().isEmpty()) {
+      return;
+    }
+    Set<String> before = memory.agreed(own.selection());
+    Set<String> agreed = new TreeSet<>();
+    for (ClusterLink.Member member : others()) {
+      if (peers.isHeard(member)
+          ? peers.state(member, set.name()) != null && !differs(member)
+          : before.contains(member.name())) {
+        agreed.add(member.name());
+      }
+    }
+    try {
+      memory.agreed(own.selection(), agreed);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Returns why this member must not publish now, or an empty string if it may. */
+  String objection() {
+    List<String> differing =
+        others().stream()
+            .filter(member -> member.reachable() && differs(member))
+            .map(ClusterLink.Member::name)
+            .toList();
+    if (!differing.isEmpty()) {
+      return Setup.SELECTION
+          + " differs on "
+          + String.join(", ", differing)
+          + ": make it the same, and run ssyncdctl reload there";
+    }
+    if (set.only().isEmpty()) {
+      return "";
+    }
+    observe();
+    Set<String> agreed = memory.agreed(own.selection());
+    List<String> unknown =
+        others().stream()
+            .map(ClusterLink.Member::name)
+            .filter(name -> !agreed.contains(name))
+            .toList();
+    return unknown.isEmpty()
+        ? ""
+        : "the same only patterns have not been reported by "
+            + String.join(", ", unknown)
+            + ", where a version could delete unselected files: configure and start ssyncd there";
+  }
+}

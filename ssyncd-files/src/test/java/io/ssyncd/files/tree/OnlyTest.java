@@ -1,0 +1,85 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeRules;
+import io.ssyncd.testkit.Command;
+import java.io.RandomAccessFile;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Sets that select some names of a directory. */
+class OnlyTest {
+  private static final List<String> ONLY = List.of("a.cfg", "*.map", "certs/");
+
+  @TempDir Path dir;
+  private TestHost one;
+  private TestHost two;
+
+  @BeforeEach
+  void begin() throws Exception {
+    one = new TestHost(dir.resolve("one"));
+    two = new TestHost(dir.resolve("two"));
+    two.only.addAll(ONLY);
+  }
+
+  @AfterEach
+  void end() {
+    one.close();
+    two.close();
+  }
+
+  @Test
+  void readsNothingButTheSelectedNames() throws Exception {
+    two.write("a.cfg", "1").write("x.map", "1").write("certs/deep/k", "1").write("certs/local", "");
+    two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
+    try (RandomAccessFile large =
+        new RandomAccessFile(two.etc.resolve("other/large").toFile(), "rw")) {
+      large.setLength(TreeRules.MOST_BYTES + 1);
+
+      assertThat(two.collect().byPath())
+          .containsOnlyKeys("a.cfg", "x.map", "certs", "certs/deep", "certs/deep/k");
+      assertThat(two.tree().omitted()).isEmpty();
+    }
+  }
+
+  /** Such a version predates the setting, or comes from a member that runs 1.0.0. */
+  @Test
+  void aVersionWithUnselectedPathsChangesNoneOfThem() throws Exception {
+    two.write("b.cfg", "mine").write("c.cfg", "same").write("other/x", "mine");
+    one.write("a.cfg", "1").write("b.cfg", "theirs").write("c.cfg", "same").write("other", "file");
+    Manifest whole = one.write("new", "theirs").collect();
+
+    two.take(7, whole, one);
+    Manifest selected = two.tree().collect(whole, false);
+    two.take(8, selected, two);
+
+    assertThat(selected.byPath()).containsOnlyKeys("a.cfg");
+    assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "c.cfg", "other");
+    assertThat(two.read("b.cfg")).isEqualTo("mine");
+    assertThat(two.read("other/x")).isEqualTo("mine");
+    assertThat(two.tree().aside()).isEmpty();
+  }
+
+  @Test
+  void theCheckSeesUnselectedFiles() throws Exception {
+    assumeTrue(Command.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
+    two.check.addAll(
+        List.of("/bin/sh", "-c", "cmp \"$0/a.cfg\" \"$0/other/x\"", two.etc.toString()));
+    two.write("other/x", "good");
+
+    two.take(7, one.write("a.cfg", "good").collect(), one);
+    Manifest bad = one.write("a.cfg", "poor").collect();
+
+    assertThatThrownBy(() -> two.take(8, bad, one)).hasMessageContaining("differ");
+    assertThat(two.read("a.cfg")).isEqualTo("good");
+    assertThat(two.read("other/x")).isEqualTo("good");
+  }
+}
