@@ -16,7 +16,8 @@ import picocli.CommandLine.Spec;
       FilesDiffCommand.class,
       FilesWriteCommand.class,
       FilesHistoryCommand.class,
-      FilesRestoreCommand.class
+      FilesRestoreCommand.class,
+      FilesDismissCommand.class
     },
     description = "Directories that all members hold equally: shows, compares, writes them.")
 final class FilesCommand implements Runnable {
@@ -26,7 +27,7 @@ final class FilesCommand implements Runnable {
   @Override
   public void run() {
     throw new ParameterException(
-        spec.commandLine(), "files what? status, diff, write, history or restore");
+        spec.commandLine(), "files what? status, diff, write, history, restore or dismiss");
   }
 
   Main main() {

@@ -111,6 +111,26 @@ final class FilesText {
         });
   }
 
+  /** {@code files dismiss}. */
+  static String dismissed(JsonNode result) {
+    StringBuilder out = new StringBuilder();
+    for (JsonNode member : result.path("members")) {
+      int count = member.path("copies").asInt();
+      String copies =
+          member.path("name").asText() + ": " + count + (count == 1 ? " copy" : " copies");
+      out.append(
+          Prose.of(
+              "",
+              "  ",
+              member.hasNonNull("error")
+                  ? copies + " NOT dismissed: " + member.path("error").asText()
+                  : copies + " dismissed, and kept in .ssyncd/aside for now"));
+    }
+    return out.isEmpty()
+        ? Prose.of("", "  ", "No member reports copies of " + result.path("set").asText() + ".")
+        : out.toString();
+  }
+
   /** {@code files history}. */
   static String history(JsonNode history) {
     long current = history.path("current").asLong();

@@ -46,6 +46,16 @@ public interface FileSets extends AutoCloseable {
   CompletableFuture<SetVersion> restoreLastKnown(String set);
 
   /**
+   * Ends {@code files-displaced} for a set on all members. This member need not hold the set.
+   *
+   * @return one result for each member that reported copies
+   */
+  CompletableFuture<List<Dismissal>> dismiss(String set);
+
+  /** Returns the number of this member's undismissed copies, by set. Never blocks. */
+  SortedMap<String, Integer> displaced();
+
+  /**
    * A tree without its contents.
    *
    * @param of a version's number or a member's name; empty for what is live here

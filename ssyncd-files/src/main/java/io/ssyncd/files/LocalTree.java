@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.IntConsumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A set on this host. Its methods block, one thread calls them, and each may be given again: after
@@ -103,14 +102,46 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Puts a staged version in the place of the live tree. What was edited here and is in no version
-   * is put aside first.
+   * Puts a staged version into the live directory. Content that it replaces and that is in no
+   * version is preserved first, and listed by {@link #displaced}.
    *
-   * @param before what was live by the cluster's word: whatever differs from it was edited here;
-   *     null for what this host remembers
-   * @return whether something was put aside
+   * @param cause decides whether local edits that do not conflict stay in place. They never stay in
+   *     a directory that has held no version, or that has lost most of its files
+   * @param preserveBase whether the outgoing version is this member's edit and was never proven, so
+   *     that its files must be preserved too
+   * @return whether something was preserved
    */
-  boolean switchTo(long version, Manifest next, @Nullable Manifest before) throws IOException;
+  boolean switchTo(long version, Manifest next, Displaced.Cause cause, boolean preserveBase)
+      throws IOException;
+
+  /** Merges a staged version into the live directory. */
+  default boolean switchTo(long version, Manifest next) throws IOException {
+    return switchTo(version, next, Displaced.Cause.CONFLICT, false);
+  }
+
+  /**
+   * Tries to complete an interrupted switch. If that fails, {@link #live} stays 0.
+   *
+   * @return the last version that the directory held completely; 0 for none
+   */
+  long resume() throws IOException;
+
+  /** Notes the contents of edits that have not settled yet, for {@link EditHistory}. */
+  void observe() throws IOException, RefusedException;
+
+  /** Returns the preserved copies that are neither in a version nor dismissed, the oldest first. */
+  List<Displaced> displaced() throws IOException;
+
+  /**
+   * Deletes the copies whose content a proven version has at the same path. A version that is older
+   * than the edit's base does not count, because the edit may have been a deliberate revert.
+   *
+   * @return false if a copy is still open for writing, so that the call must be repeated
+   */
+  boolean releaseCopiesIn(long version, Manifest proven) throws IOException;
+
+  /** Empties {@link #displaced}. The copies stay on disk, and may be pruned from now on. */
+  void dismiss() throws IOException;
 
   /**
    * The live tree was a version before that had a number, which it has from now on. What was edited
@@ -124,7 +155,7 @@ public interface LocalTree extends AutoCloseable {
   /**
    * Has the service read the live tree.
    *
-   * @throws IOException if that was edited again since, and does not pass its check: it may later
+   * @throws EditsRefusedException if it has local edits, and does not pass the check with them
    */
   void reload() throws IOException, RefusedException;
 
@@ -133,7 +164,8 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * What was put aside and is still there: a directory for each version that came in its place, the
-   * newest first. The oldest go when there are more than versions are kept.
+   * newest first. The oldest go when there are more than versions are kept, unless they hold a copy
+   * that {@link #displaced} lists.
    */
   List<Path> aside();
 

@@ -48,6 +48,7 @@ public final class FilesPart implements ServicePart {
     all.put("files-status", new StatusVerb(sets));
     all.put("files-history", new HistoryVerb(sets));
     all.put("files-diff", new DiffVerb(sets));
+    all.put("files-dismiss", new DismissVerb(sets));
     return all;
   }
 

@@ -17,6 +17,7 @@ public final class NoSets implements Verb {
         "files-history", none,
         "files-diff", none,
         "files-write", none,
+        "files-dismiss", none,
         "files-restore", none);
   }
 

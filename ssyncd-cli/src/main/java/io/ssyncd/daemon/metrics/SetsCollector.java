@@ -45,6 +45,11 @@ public final class SetsCollector implements MultiCollector {
                                         member.reachable() && member.equal() ? 1 : 0,
                                         Labels.of(
                                             "set", set.set().name(), "member", member.name())))))
+        .gauge(
+            "ssyncd_files_displaced",
+            "Preserved copies on this member that are neither in a version nor dismissed.",
+            sets.displaced().entrySet().stream()
+                .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .counter(
             "ssyncd_files_refused",
             "Trees that this member did not take, by why.",

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.files;
 
+import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Hash;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One set in memory, which tells what a test gave it and remembers what it was asked for. */
 final class StandInSets implements FileSets {
+  List<Dismissal> dismissals = List.of();
   static final Hash MANIFEST = Hash.of(new byte[0]);
 
   FileSet set;
@@ -133,4 +135,14 @@ final class StandInSets implements FileSets {
 
   @Override
   public void close() {}
+
+  @Override
+  public CompletableFuture<List<Dismissal>> dismiss(String set) {
+    return CompletableFuture.completedFuture(dismissals);
+  }
+
+  @Override
+  public SortedMap<String, Integer> displaced() {
+    return new TreeMap<>();
+  }
 }

@@ -59,6 +59,9 @@ final class Answers {
           yield CompletableFuture.completedFuture(
               ByteBuffer.allocate(Long.BYTES).putLong(before).array());
         }
+        case DISMISS ->
+            set.dismiss()
+                .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
         case STATES -> throw new IllegalStateException("was answered");
       };
     } catch (IOException | RuntimeException e) {

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,10 @@ import org.slf4j.LoggerFactory;
 final class LocalSet implements AutoCloseable {
   private static final int MOST_WAITING = 64;
   private static final long END_MS = 10_000;
+
+  /** Observing unsettled edits takes at most one part in this many of the thread's time. */
+  private static final int OBSERVE_SHARE = 5;
+
   private static final Logger log = LoggerFactory.getLogger(LocalSet.class);
 
   private final String name;
@@ -34,6 +39,7 @@ final class LocalSet implements AutoCloseable {
   private final MemberSteps steps;
   private final Publishing publishing;
   private final Edits edits;
+  private final DisplacedCopies copies;
   private final SetMemory memory;
   private final Agreement agreement;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
@@ -46,6 +52,8 @@ final class LocalSet implements AutoCloseable {
   private boolean whole;
   private boolean compared;
   private long looked = -1;
+  private long observeNanos = System.nanoTime();
+  private volatile boolean changed;
   private volatile String unreadable = "";
   private volatile boolean gone;
   private volatile MemberState state;
@@ -63,6 +71,7 @@ final class LocalSet implements AutoCloseable {
     this.steps = new MemberSteps(tree, memory, shared, proposals, this::tell);
     this.publishing = new Publishing(tree, shared, proposals, agreement::objection, this::execute);
     this.edits = new Edits(tree, shared, publishing);
+    this.copies = new DisplacedCopies(tree, shared);
     this.setup = Setup.of(tree.set());
     this.state = blank();
     this.thread = ClusterFiles.thread(this::run, "files-" + name);
@@ -71,7 +80,11 @@ final class LocalSet implements AutoCloseable {
   }
 
   void start() {
-    tree.onChange(() -> execute(() -> {}));
+    tree.onChange(
+        () -> {
+          changed = true;
+          execute(() -> {});
+        });
     thread.start();
   }
 
@@ -92,8 +105,28 @@ final class LocalSet implements AutoCloseable {
     if (whole && digest != null) {
       edits.look(true, digest);
     }
+    copies.update();
     tell();
     return written;
+  }
+
+  /** Dismisses this member's copies, and returns their number. Any thread may call it. */
+  CompletableFuture<Integer> dismiss() {
+    CompletableFuture<Integer> done = new CompletableFuture<>();
+    Runnable task =
+        () -> {
+          try {
+            int count = copies.dismiss();
+            tell();
+            done.complete(count);
+          } catch (IOException | RuntimeException e) {
+            done.completeExceptionally(e);
+          }
+        };
+    if (!request(task)) {
+      done.completeExceptionally(new IOException("too many requests wait for this set"));
+    }
+    return done;
   }
 
   /** For the set's thread alone. */
@@ -147,12 +180,14 @@ final class LocalSet implements AutoCloseable {
     replacement = next;
   }
 
-  /** What it holds stays, also if the cluster has forgotten it. */
-  private void pin() {
+  /** Pins the held version, which the cluster may have forgotten, and reports earlier copies. */
+  private void recover() {
     Hash held = memory.manifest(tree.live());
     if (held != null) {
       shared.contents().pin(name, "held", held);
     }
+    copies.load();
+    state = blank();
   }
 
   private void run() {
@@ -174,14 +209,16 @@ final class LocalSet implements AutoCloseable {
 
   private void follow() {
     long pauseMs = 0;
-    execute(this::pin);
+    execute(this::recover);
     while (!ended && !isReplaced()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
         if (task != null) {
           task.run();
         }
+        observe();
         steps.follow();
+        copies.update();
         aside = tree.aside();
         if (looked != tree.live() || tree.isDue()) {
           look(false);
@@ -197,6 +234,11 @@ final class LocalSet implements AutoCloseable {
         agreement.observe();
         Duration most = compared ? shared.tuning().look() : shared.tuning().retry();
         pauseMs = Math.min(tree.dueInMs(), most.toMillis());
+        if (changed) {
+          pauseMs =
+              Math.min(
+                  pauseMs, TimeUnit.NANOSECONDS.toMillis(observeNanos - System.nanoTime()) + 1);
+        }
       } catch (InterruptedException e) {
         ended = true;
       } catch (UncheckedIOException e) {
@@ -209,6 +251,21 @@ final class LocalSet implements AutoCloseable {
         pauseMs = shared.tuning().retryRefused().toMillis();
       }
     }
+  }
+
+  /** Notes each step of an edit, because another member may publish one that never settles here. */
+  private void observe() {
+    long began = System.nanoTime();
+    if (!changed || began - observeNanos < 0) {
+      return;
+    }
+    changed = false;
+    try {
+      tree.observe();
+    } catch (IOException | RefusedException e) {
+      log.debug("{}: unsettled edits cannot be read. The next scan reports why.", name, e);
+    }
+    observeNanos = began + OBSERVE_SHARE * (System.nanoTime() - began);
   }
 
   /**
@@ -271,7 +328,16 @@ final class LocalSet implements AutoCloseable {
   /** What is told before anything is known. */
   private MemberState blank() {
     return new MemberState(
-        0, false, null, null, 0, Progress.NONE, steps.reloaded(), setup, Step.cut(unreadable));
+        0,
+        false,
+        null,
+        null,
+        0,
+        Progress.NONE,
+        steps.reloaded(),
+        setup,
+        Step.cut(unreadable),
+        copies.report());
   }
 
   private void tell() {
@@ -293,7 +359,8 @@ final class LocalSet implements AutoCloseable {
         steps.prepared(),
         steps.reloaded(),
         setup,
-        Step.cut(text.isEmpty() ? edits.problem() : text));
+        Step.cut(text.isEmpty() ? edits.problem() : text),
+        copies.report());
   }
 
   /** Has its thread end, after a switch that was begun. */

@@ -18,9 +18,12 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
  *           | prepared progress | reloaded progress | setup | text
+ *           then, for each set in the same order: displaced
  * digest, read: 0 u8, or 1 u8 and hash[32]
  * progress: version i64 | state u8 | done i32 | why
  * </pre>
+ *
+ * <p>Release 1.0.0 neither sends nor reads the part after the last set.
  *
  * @param live the version that is live there; 0 for none
  * @param whole whether the last reading found what that version says
@@ -31,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  * @param reloaded the newest one that its service was to read
  * @param setup what its configuration says of the set
  * @param text what keeps it from being as the cluster is; empty for nothing
+ * @param displaced its preserved copies that are neither in a version nor dismissed
  */
 record MemberState(
     long live,
@@ -41,7 +45,13 @@ record MemberState(
     Progress prepared,
     Progress reloaded,
     Setup setup,
-    String text) {
+    String text,
+    DisplacedReport displaced) {
+
+  private MemberState with(DisplacedReport report) {
+    return new MemberState(
+        live, whole, digest, read, readMs, prepared, reloaded, setup, text, report);
+  }
 
   static byte[] encode(SortedMap<String, MemberState> sets) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -50,6 +60,9 @@ record MemberState(
       for (SortedMap.Entry<String, MemberState> each : sets.entrySet()) {
         out.writeUTF(each.getKey());
         each.getValue().write(out);
+      }
+      for (MemberState each : sets.values()) {
+        each.displaced.write(out);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e); // memory does not fail, and text was cut
@@ -62,6 +75,11 @@ record MemberState(
     SortedMap<String, MemberState> sets = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       sets.put(in.readUTF(), read(in));
+    }
+    if (in.available() > 0) {
+      for (SortedMap.Entry<String, MemberState> each : sets.entrySet()) {
+        each.setValue(each.getValue().with(DisplacedReport.read(in)));
+      }
     }
     return sets;
   }
@@ -88,7 +106,8 @@ record MemberState(
         Progress.read(in),
         Progress.read(in),
         Setup.read(in),
-        in.readUTF());
+        in.readUTF(),
+        DisplacedReport.NONE);
   }
 
   private static void writeHash(DataOutputStream out, @Nullable Hash hash) throws IOException {

@@ -1,8 +1,11 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.SetVersion.State;
@@ -51,6 +54,11 @@ final class MemberSteps {
   private Progress prepared = Progress.NONE;
   private Progress reloaded;
   private String behind = "";
+
+  /** The version whose reload local edits hold up, and since when. */
+  private long blocked;
+
+  private long blockedNanos;
   private long stuck;
   private long againNanos;
   private long toldNanos;
@@ -119,6 +127,10 @@ final class MemberSteps {
         bring(wanted);
       }
       forget(number);
+      SetVersion own = shared.table().of(name).of(memory.unproven());
+      if (own != null && own.state() == State.PROVEN) {
+        memory.unproven(0);
+      }
       if (reloaded.version() != number && reloaded.version() != tree.live()) {
         reloaded = Progress.ready(memory.reloaded()); // what it could not switch to was taken back
       }
@@ -279,7 +291,8 @@ final class MemberSteps {
    */
   private void switchOrSay(SetVersion next) throws IOException {
     try {
-      switchTo(next);
+      boolean replaces = proposals.broughtIn(shared.table().of(name), next);
+      switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       failures = 0;
     } catch (InterruptedIOException e) {
       throw e;
@@ -295,13 +308,13 @@ final class MemberSteps {
   }
 
   /** Nobody interrupts it: the tree is neither one version nor the other meanwhile. */
-  private void switchTo(SetVersion next) throws IOException {
+  private void switchTo(SetVersion next, Cause cause) throws IOException {
     switching.lock();
     try {
       if (Thread.currentThread().isInterrupted()) {
         throw new InterruptedIOException("this node ends");
       }
-      switchNow(next);
+      switchNow(next, cause);
     } finally {
       switching.unlock();
     }
@@ -317,21 +330,26 @@ final class MemberSteps {
     }
   }
 
-  private void switchNow(SetVersion next) throws IOException {
-    long live = tree.live();
-    Manifest before = before(live);
-    if (live == 0) {
+  private void switchNow(SetVersion next, Cause cause) throws IOException {
+    if (tree.live() == 0) {
       memory.reloaded(0); // it may have begun with an empty directory
     }
-    memory.switching(live, next.number(), next.manifest());
+    long base = tree.resume();
+    Versions versions = shared.table().of(name);
+    boolean preserveBase = holdsUnprovenEdits(versions, base);
+    memory.switching(base, next.number(), next.manifest());
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean aside = false;
-    if (proposals.made(shared.table().of(name), next)) {
+    if (cause.merges() && proposals.made(versions, next)) {
       tree.acknowledge(next.number(), manifest);
     } else {
-      aside = tree.switchTo(next.number(), manifest, before);
+      Cause actual = preserveBase && cause.merges() ? Cause.ROLLED_BACK : cause;
+      aside = tree.switchTo(next.number(), manifest, actual, preserveBase);
     }
-    brought = proposals.broughtIn(shared.table().of(name), next) ? next.number() : 0;
+    if (next.number() != base) {
+      brought = proposals.broughtIn(versions, next) ? next.number() : 0;
+    }
+    memory.unproven(isUnprovenEdit(next) ? next.number() : 0);
     proposals.clear();
     prepared = Progress.NONE;
     reloaded = Progress.ready(memory.reloaded());
@@ -345,24 +363,25 @@ final class MemberSteps {
   }
 
   /**
-   * What nobody remembers counts as edited here, and so does what its author edited and all took
-   * back: it is put aside, not lost.
+   * Returns whether the directory holds files that this member published and that were never
+   * proven. They are in no version that counts, so a switch must preserve them like edits.
    */
-  private @Nullable Manifest before(long live) {
-    SetVersion last = shared.table().of(name).of(live);
-    if (last != null
-        && last.state() == State.BACK
-        && last.author().equals(shared.self())
-        && live != brought) {
-      return Manifest.EMPTY;
+  private boolean holdsUnprovenEdits(Versions versions, long base) {
+    SetVersion held = versions.of(base);
+    if (held == null ? base != 0 && memory.unproven() == base : isUnprovenEdit(held)) {
+      return true;
     }
-    Hash its = live == 0 ? null : manifestOf(live);
-    try {
-      return its == null ? null : shared.fetch().manifest(name, its, "").manifest();
-    } catch (IOException e) {
-      log.warn("{}: nobody has the manifest of version {}: {}", name, live, Shared.reason(e));
-      return null;
-    }
+    // An interrupted switch may have left files of a later version.
+    return tree.live() != base
+        && versions.all().stream()
+            .anyMatch(
+                each -> each.number() > base && each.state() == State.BACK && isUnprovenEdit(each));
+  }
+
+  private boolean isUnprovenEdit(SetVersion version) {
+    return version.state() != State.PROVEN
+        && version.author().equals(shared.self())
+        && version.number() != brought;
   }
 
   /** The manifest of a version that is live here, or was; null if nobody remembers it. */
@@ -373,18 +392,72 @@ final class MemberSteps {
 
   private void reload(SetVersion current) throws IOException, RefusedException {
     long number = current.number();
+    boolean retry = reloaded.is(number, Progress.State.REFUSED);
     reloaded = Progress.working(number, 0, "");
     tell.run();
     // Nobody knows what a service has read whose reload failed, or was cut off.
     memory.reloaded(0);
     try {
-      tree.reload();
+      reloadWithEdits(current, retry);
     } catch (RefusedException e) {
       reloaded = Progress.refused(number, Shared.reason(e));
       throw e;
     }
     memory.reloaded(number);
     reloaded = Progress.ready(number);
+  }
+
+  /**
+   * Reloads the service. Local edits must not keep it from reading a good version, so they are
+   * displaced if they fail the check, or if a proven version fails to reload with them.
+   *
+   * @param retry whether this reload failed before. Edits made since then may be the repair
+   */
+  private void reloadWithEdits(SetVersion current, boolean retry)
+      throws IOException, RefusedException {
+    try {
+      tree.reload();
+    } catch (EditsRefusedException e) {
+      if (blocked != current.number()) {
+        blocked = current.number();
+        blockedNanos = System.nanoTime();
+      }
+      // A writer may still complete the edits. Give up well before the leader does.
+      long patience = shared.tuning().reloadMost().toNanos() / 4;
+      if ((e.isBusy() || !tree.isSettled()) && System.nanoTime() - blockedNanos < patience) {
+        throw e;
+      }
+      reloadWithoutEdits(current, Cause.CHECK_FAILED, e);
+    } catch (RefusedException e) {
+      if (retry
+          || current.state() != State.PROVEN
+          || Thread.currentThread().isInterrupted()
+          || contents.load(current.manifest()).digest().equals(digestOrNull())) {
+        throw e;
+      }
+      reloadWithoutEdits(current, Cause.RELOAD_FAILED, e);
+    }
+    blocked = 0;
+  }
+
+  private @Nullable Hash digestOrNull() throws IOException {
+    try {
+      return ManifestCodec.digest(tree.read());
+    } catch (RefusedException e) {
+      return null; // The directory holds something that no version has.
+    }
+  }
+
+  private void reloadWithoutEdits(SetVersion current, Cause cause, Exception why)
+      throws IOException, RefusedException {
+    log.warn(
+        "{}: version {} cannot be reloaded with the local edits, so they are set aside: {}",
+        name,
+        current.number(),
+        Shared.reason(why));
+    prepare(current);
+    switchTo(current, cause);
+    tree.reload();
   }
 
   /**
@@ -401,7 +474,7 @@ final class MemberSteps {
         forget(0);
         prepare(each);
         proposals.withdraw();
-        switchTo(each);
+        switchTo(each, Cause.LAST_KNOWN);
         reload(each);
         return each;
       }

@@ -1,5 +1,6 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Hash;
@@ -147,6 +148,21 @@ abstract class OperatorSets implements FileSets {
     return on(local, local::lastKnown);
   }
 
+  @Override
+  public CompletableFuture<List<Dismissal>> dismiss(String set) {
+    return Dismissals.run(started(), set);
+  }
+
+  @Override
+  public SortedMap<String, Integer> displaced() {
+    SortedMap<String, Integer> counts = new TreeMap<>();
+    HostSets now = host();
+    if (now != null) {
+      now.all().forEach((name, set) -> counts.put(name, set.state().displaced().count()));
+    }
+    return counts;
+  }
+
   private CompletableFuture<SetVersion> byHand(
       LocalSet local, Consumer<CompletableFuture<SetVersion>> what) {
     CompletableFuture<SetVersion> done = new CompletableFuture<>();
@@ -228,9 +244,13 @@ abstract class OperatorSets implements FileSets {
   @Override
   public List<Warning> warnings() {
     HostSets now = host();
-    return now == null
-        ? List.of()
-        : now.all().values().stream().flatMap(set -> Warnings.of(now, set).stream()).toList();
+    if (now == null) {
+      return List.of();
+    }
+    List<Warning> all = new ArrayList<>();
+    now.all().values().forEach(set -> all.addAll(Warnings.of(now, set)));
+    now.peers().setNames().forEach(set -> all.addAll(Warnings.onEveryMember(now, set)));
+    return all;
   }
 
   @Override

@@ -11,6 +11,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -74,17 +77,33 @@ final class Peers {
   }
 
   private void ask(String member, Bytes notice) {
-    var unused =
-        link.ask(member, Question.states().encode())
-            .whenComplete(
-                (answer, error) -> {
-                  asked.remove(member);
-                  if (error == null) {
-                    hear(member, answer, notice);
-                  } else {
-                    log.debug("{} does not tell how its files are", member, error);
-                  }
-                });
+    var unused = fetch(member, notice).whenComplete((done, error) -> asked.remove(member));
+  }
+
+  /** Asks all reachable members now. The future completes when each has responded or failed. */
+  CompletableFuture<Void> refresh() {
+    return CompletableFuture.allOf(
+        link.members().stream()
+            .filter(member -> !member.self() && !member.witness() && member.reachable())
+            .map(member -> fetch(member.name(), Bytes.EMPTY))
+            .toArray(CompletableFuture[]::new));
+  }
+
+  private CompletableFuture<Void> fetch(String member, Bytes notice) {
+    return link.ask(member, Question.states().encode())
+        .thenAccept(answer -> hear(member, answer, notice))
+        .exceptionally(
+            error -> {
+              log.debug("{} does not tell how its files are", member, error);
+              return null;
+            });
+  }
+
+  /** Returns the names of the sets that any member holds, including this one. */
+  SortedSet<String> setNames() {
+    SortedSet<String> names = new TreeSet<>();
+    link.members().forEach(member -> names.addAll(states(member).keySet()));
+    return names;
   }
 
   private void hear(String member, byte[] answer, Bytes notice) {

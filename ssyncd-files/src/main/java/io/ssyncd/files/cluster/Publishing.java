@@ -280,7 +280,7 @@ final class Publishing {
     }
   }
 
-  /** If the version before was taken back, so were the edits that came after it on this host. */
+  /** A roll-back of the previous version may have displaced the edits that were to be published. */
   private void begin(Waiting next, @Nullable SetVersion before) {
     if (before != null && before.state() == State.BACK) {
       refused(
@@ -288,7 +288,7 @@ final class Publishing {
               Reason.CONFLICT,
               "version "
                   + before.number()
-                  + " was taken back meanwhile, and what was edited here put aside: "
+                  + " was rolled back meanwhile, and later edits of its files were set aside: "
                   + before.why()),
           next.done());
     } else {

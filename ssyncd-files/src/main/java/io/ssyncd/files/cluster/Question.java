@@ -45,7 +45,12 @@ record Question(Kind kind, String set, long number, Hash manifest, List<Hash> ha
      * first of those asked for, as many as fit into {@link #CHUNK_BYTES}, each after its length
      * u16.
      */
-    WHOLE
+    WHOLE,
+    /**
+     * Dismisses the set's preserved copies, and returns their number, i32. Release 1.0.0 reports no
+     * copies, so it is never sent this.
+     */
+    DISMISS
   }
 
   static Question states() {
@@ -62,6 +67,10 @@ record Question(Kind kind, String set, long number, Hash manifest, List<Hash> ha
 
   static Question verify(String set) {
     return new Question(Kind.VERIFY, set, 0, NONE, List.of());
+  }
+
+  static Question dismiss(String set) {
+    return new Question(Kind.DISMISS, set, 0, NONE, List.of());
   }
 
   /** Of any number of contents; it is for the first of them. */

@@ -29,6 +29,7 @@ final class SetMemory {
 
   private static final String RELOADED = "reloaded";
   private static final String AGREED = "agreed.";
+  private static final String UNPROVEN = "unproven";
   private static final String MANIFEST = "manifest.";
 
   private final Path file;
@@ -56,6 +57,19 @@ final class SetMemory {
     Properties next = copy();
     next.setProperty(RELOADED, Long.toString(version));
     write(next);
+  }
+
+  /** The last version of this member's edits, until it is known to be proven; otherwise 0. */
+  long unproven() {
+    return number(UNPROVEN);
+  }
+
+  void unproven(long version) throws IOException {
+    if (version != unproven()) {
+      Properties next = copy();
+      next.setProperty(UNPROVEN, Long.toString(version));
+      write(next);
+    }
   }
 
   /**

@@ -37,6 +37,40 @@ final class Warnings {
     return warnings.all;
   }
 
+  /** Returns the warnings that also appear on witnesses and members that do not hold the set. */
+  static List<Warning> onEveryMember(HostSets sets, String set) {
+    List<Warning> all = new ArrayList<>();
+    Versions versions = sets.shared().table().of(set);
+    // After a restart the directories show that there is a version before the log does.
+    boolean started = versions.current() != null;
+    for (ClusterLink.Member member : sets.shared().link().members()) {
+      MemberState state = sets.peers().state(member, set);
+      if (state != null) {
+        started |= state.live() != 0;
+        all.addAll(displaced(set, member.name(), state.displaced()));
+      }
+    }
+    if (!started) {
+      all.add(
+          warning(
+              WarningCatalogue.FILES_NOT_STARTED,
+              set,
+              "it has no version yet, so none of its files are replicated"));
+    }
+    return all;
+  }
+
+  private static List<Warning> displaced(String set, String member, DisplacedReport report) {
+    List<String> lines = new ArrayList<>(report.newest());
+    if (report.count() > lines.size()) {
+      lines.add((report.count() - lines.size()) + " older copies are also below .ssyncd/aside");
+    }
+    return lines.stream()
+        .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
+        .map(warning -> WarningField.MEMBER.addTo(warning, member))
+        .toList();
+  }
+
   private void add(WarningCatalogue entry, String text) {
     all.add(warning(entry, text));
   }
@@ -47,9 +81,12 @@ final class Warnings {
   }
 
   private Warning warning(WarningCatalogue entry, String text) {
+    return warning(entry, set.name(), text);
+  }
+
+  private static Warning warning(WarningCatalogue entry, String set, String text) {
     return entry.with(
-        "file set " + set.name() + ": " + text,
-        WarningField.SUBJECT.is(Subjects.ofFileSet(set.name())));
+        "file set " + set + ": " + text, WarningField.SUBJECT.is(Subjects.ofFileSet(set)));
   }
 
   private void ofMembers() {

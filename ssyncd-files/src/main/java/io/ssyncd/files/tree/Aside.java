@@ -1,6 +1,13 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeRules;
 import java.io.IOException;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -9,53 +16,169 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What was edited here and came into no version, where an operator finds it: {@code
- * PATH/.ssyncd/aside/VERSION}, by the version that came in its place. Not thread-safe.
+ * The only way by which a user's content leaves the live directory. It keeps a copy below {@code
+ * PATH/.ssyncd/aside/VERSION}, and records the copy until its content is in a version or an
+ * operator dismisses it. Not thread-safe.
  */
 final class Aside {
+  /** With this many undismissed copies, a member refuses changes that could add more. */
+  static final int MAX_COPIES = 2 * TreeRules.MOST_FILES;
+
+  /** The same limit for their size. */
+  static final long MAX_BYTES = 10 * TreeRules.MOST_BYTES;
+
   private static final Logger log = LoggerFactory.getLogger(Aside.class);
 
+  private final Path root;
   private final Path all;
   private final Steps steps;
+  private final DisplacedLog records;
 
-  Aside(Path own, Steps steps) {
+  Aside(Path root, Steps steps) {
+    Path own = root.resolve(TreeRules.OWN);
+    this.root = root;
     this.all = own.resolve("aside");
     this.steps = steps;
+    this.records = new DisplacedLog(own, steps);
   }
 
   /**
-   * Keeps a file. It stays where it is too, so that no reader misses it; whoever writes to it still
-   * writes to the one that is kept.
+   * Preserves a file by a hard link, so readers do not miss it and a late writer writes to the
+   * copy. The caller must call {@link #sync} before it replaces or deletes the live file.
    */
-  void keep(Path live, String path, long version) throws IOException {
-    Path to = place(live, path, version);
+  void keep(String path, Cause cause, long base, long version) throws IOException {
+    Path to = place(path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
       steps.next("keep " + path);
-      Path unused = Files.createLink(to, live.resolve(path));
+      Path unused = Files.createLink(to, root.resolve(path));
     }
+    records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
   }
 
   /** Moves a directory away, with all that is in it. */
-  void move(Path live, String path, long version) throws IOException {
-    Path to = place(live, path, version);
+  void move(String path, Cause cause, long base, long version) throws IOException {
+    Path to = place(path, version);
+    records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
+    sync();
     steps.next("move away " + path);
-    Files.move(live.resolve(path), to, StandardCopyOption.ATOMIC_MOVE);
+    Files.move(root.resolve(path), to, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /** A free place, or one where the same file lies already. */
-  private Path place(Path live, String path, long version) throws IOException {
-    Path to = all.resolve(Long.toString(version)).resolve(path);
-    Files.createDirectories(to.getParent());
-    long inode = Stat.of(live.resolve(path)).inode();
+  /** Makes the copies and their records durable. */
+  void sync() throws IOException {
+    records.sync();
+  }
+
+  /** Returns a free place, or one that holds the same file. It follows no earlier copy's link. */
+  private Path place(String path, long version) throws IOException {
+    Path to = Files.createDirectories(all.resolve(Long.toString(version)));
+    String[] names = path.split("/", -1);
+    for (int level = 0; level < names.length - 1; level++) {
+      to = to.resolve(names[level]);
+      while (!Files.isDirectory(to, LinkOption.NOFOLLOW_LINKS)) {
+        if (Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
+          to = to.resolveSibling(to.getFileName() + "~");
+        } else {
+          Files.createDirectory(to);
+        }
+      }
+    }
+    to = to.resolve(names[names.length - 1]);
+    long inode = Stat.of(root.resolve(path)).inode();
     while (Files.exists(to, LinkOption.NOFOLLOW_LINKS) && Stat.of(to).inode() != inode) {
       to = to.resolveSibling(to.getFileName() + "~");
     }
     return to;
+  }
+
+  /** Returns the undismissed copies, the oldest first. */
+  List<Displaced> displaced() throws IOException {
+    return records.all();
+  }
+
+  /** Stops reporting all copies. They stay on disk until {@link #prune} reaches them. */
+  void dismiss() throws IOException {
+    records.remove(records.all());
+  }
+
+  /** See {@link io.ssyncd.files.LocalTree#releaseCopiesIn}. */
+  boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+    Map<String, TreeEntry> entries = proven.byPath();
+    List<Displaced> redundant = new ArrayList<>();
+    boolean complete = true;
+    for (Displaced each : records.all()) {
+      TreeEntry entry = entries.get(each.path());
+      Path copy = root.resolve(each.copy());
+      if (entry == null || version < each.base() || !isCopy(copy)) {
+        continue;
+      }
+      if (Stat.of(copy).kind() == Stat.FILE && NativeFiles.isBeingWritten(copy)) {
+        complete = false;
+      } else if (hasContent(copy, entry)) {
+        redundant.add(each);
+      }
+    }
+    records.remove(redundant);
+    for (Displaced each : redundant) {
+      log.info("{} is in version {}, so its copy is deleted.", each.path(), version);
+      deleteWithEmptyParents(root.resolve(each.copy()));
+    }
+    return complete;
+  }
+
+  private boolean isCopy(Path copy) {
+    return copy.normalize().startsWith(all.normalize())
+        && Files.exists(copy, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  private static boolean hasContent(Path copy, TreeEntry entry) throws IOException {
+    Stat stat = Stat.of(copy);
+    return switch (entry.type()) {
+      case FILE ->
+          stat.kind() == Stat.FILE
+              && stat.size() == entry.size()
+              && new Place(copy, 0, stat.size()).holds(Objects.requireNonNull(entry.hash()));
+      case LINK ->
+          stat.kind() == Stat.LINK
+              && Files.readSymbolicLink(copy).toString().equals(entry.target());
+      case DIRECTORY -> false;
+    };
+  }
+
+  private void deleteWithEmptyParents(Path copy) throws IOException {
+    for (Path at = copy; !at.equals(all); at = Objects.requireNonNull(at.getParent())) {
+      try {
+        Files.delete(at);
+      } catch (DirectoryNotEmptyException e) {
+        return;
+      }
+    }
+  }
+
+  /** Refuses if the undismissed copies have reached a limit, because they are never pruned. */
+  void checkRoom() throws IOException, RefusedException {
+    List<Displaced> copies = records.all();
+    long bytes =
+        copies.stream().mapToLong(each -> root.resolve(each.copy()).toFile().length()).sum();
+    if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
+      throw new RefusedException(
+          RefusedException.Reason.BOUND,
+          copies.size()
+              + " undismissed copies with "
+              + (bytes >> 20)
+              + " MiB have reached the limit. Review "
+              + all
+              + ", then run ssyncdctl files dismiss");
+    }
   }
 
   /** A directory for each version, the newest first. */
@@ -78,9 +201,11 @@ final class Aside {
     return Long.parseLong(each.getFileName().toString());
   }
 
-  /** Deletes the oldest beyond so many. */
+  /** Deletes the oldest directories beyond {@code most}, except those with undismissed copies. */
   void prune(int most) throws IOException {
-    List<Path> found = list();
+    Set<Long> reported = new HashSet<>();
+    records.all().forEach(each -> reported.add(each.version()));
+    List<Path> found = list().stream().filter(each -> !reported.contains(version(each))).toList();
     for (Path each : found.subList(Math.min(most, found.size()), found.size())) {
       steps.next("forget " + each.getFileName());
       log.warn("{} is deleted: more was put aside since than versions are kept", each);

@@ -1,20 +1,27 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A set on this host's disk. What is ssyncd's lies in the tree, in {@code .ssyncd}, for things are
@@ -23,13 +30,17 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * live      the version that the tree is at, with its manifest
  * journal   the same of one that is on its way; whoever opens the tree next brings it to its end
+ * plan      how that switch treats local edits
  * VERSION/  a version that is staged
  * aside/    edits that came into no version
+ * displaced the copies in aside/ that are still reported
  * </pre>
  */
 public final class DiskTree implements LocalTree {
   /** No version's number: a tree that is checked before it becomes one. */
   private static final long CANDIDATE = 0;
+
+  private static final Logger log = LoggerFactory.getLogger(DiskTree.class);
 
   private final FileSet set;
   private final DiskBlobs blobs;
@@ -67,7 +78,7 @@ public final class DiskTree implements LocalTree {
     this.watch = new TreeWatch(set.path(), excludes, set.settle(), nanos);
     this.snapshots = new Snapshots(set.path(), watch, new Collector(blobs));
     this.programs = new Programs(set);
-    this.aside = new Aside(own, steps);
+    this.aside = new Aside(set.path(), steps);
     this.marks = new Marks(set.path(), own, steps);
     this.switching = new Switching(set, own, reader, blobs, marks, aside, steps);
   }
@@ -139,7 +150,15 @@ public final class DiskTree implements LocalTree {
     found = null;
     Found now = reader.read(all, marks.live().abandoned());
     found = now;
+    switching.observe(now);
     return now;
+  }
+
+  @Override
+  public void observe() throws IOException, RefusedException {
+    if (watch.hasNews() && live() != 0) {
+      switching.observe(reader.read(false, marks.live().abandoned()));
+    }
   }
 
   @Override
@@ -167,6 +186,7 @@ public final class DiskTree implements LocalTree {
 
   private Snapshot collectLive(Snapshot read, Manifest before, boolean force)
       throws IOException, RefusedException {
+    aside.checkRoom();
     if (!force) {
       Collector.checkShrunk(excludes.selected(before), read.manifest());
     }
@@ -201,16 +221,6 @@ public final class DiskTree implements LocalTree {
     }
   }
 
-  /** What came after a version is on its way too, and the service must not be the first to see. */
-  private void checkAgain(Snapshot now) throws IOException {
-    try {
-      check(snapshots.store(now).manifest());
-    } catch (RefusedException e) {
-      throw new IOException(
-          "it was edited again here, and that is not taken: " + e.getMessage(), e);
-    }
-  }
-
   @Override
   public Manifest keepLive() throws IOException, RefusedException {
     Found now = find(false);
@@ -238,6 +248,10 @@ public final class DiskTree implements LocalTree {
       live = reader.read(false, marks.live().abandoned());
     }
     live.checkReplaceable();
+    switching.observe(live);
+    if (version > live() && hasEdits(Manifest.of(live.entries.values()))) {
+      aside.checkRoom();
+    }
     blobs.checkRoom(set.path(), selected);
     switching.makeOwn();
     new Owners().check(selected, own);
@@ -262,12 +276,25 @@ public final class DiskTree implements LocalTree {
   }
 
   @Override
-  public boolean switchTo(long version, Manifest next, @Nullable Manifest before)
+  public boolean switchTo(long version, Manifest next, Displaced.Cause cause, boolean preserveBase)
       throws IOException {
-    // The way back is there to undo edits, also those nobody told.
-    Found last = version <= live() ? null : current();
+    // A switch that undoes edits must also find those that the kernel did not report.
+    Found last = version <= live() || !cause.merges() || marks.areBetween() ? null : current();
     found = null;
-    return switching.go(version, next, before, last);
+    return switching.go(new SwitchPlan(version, cause, preserveBase), next, last);
+  }
+
+  @Override
+  public long resume() throws IOException {
+    if (marks.areBetween()) {
+      found = null;
+      try {
+        switching.end();
+      } catch (IOException e) {
+        log.warn("{}: an interrupted switch cannot be completed: {}", set.name(), e.toString());
+      }
+    }
+    return marks.live().version();
   }
 
   @Override
@@ -280,25 +307,46 @@ public final class DiskTree implements LocalTree {
   @Override
   public void reload() throws IOException, RefusedException {
     if (programs.haveCheck()) {
-      Snapshot now = readWhole();
-      if (!ManifestCodec.digest(now.manifest())
-          .equals(ManifestCodec.digest(marks.live().manifest()))) {
-        checkAgain(now);
-      }
+      checkEdits();
     }
     programs.reload();
   }
 
-  /** Somebody who still writes is waited for: that is no failure of the service. */
-  private Snapshot readWhole() throws IOException, RefusedException {
+  /** The service reads the version together with the local edits, so both must pass the check. */
+  private void checkEdits() throws IOException, RefusedException {
     try {
-      return snapshot();
-    } catch (RefusedException e) {
-      if (e.reason() == RefusedException.Reason.BUSY) {
-        throw new IOException(e.getMessage(), e);
+      Found now = find(false);
+      Snapshot snapshot = snapshots.now(now, marks.live());
+      if (hasEdits(Manifest.of(now.entries.values()))) {
+        Snapshot unused = snapshots.store(snapshot);
+        check(withWithheldFiles(now));
       }
-      throw e;
+    } catch (RefusedException e) {
+      if (e.reason() == RefusedException.Reason.SHRUNK) {
+        throw e; // The directory is gone.
+      }
+      throw new EditsRefusedException(e);
     }
+  }
+
+  /** Stores the withheld files too. One that changes while it is read counts as unedited. */
+  private Manifest withWithheldFiles(Found now) throws IOException, RefusedException {
+    Map<String, TreeEntry> entries = new HashMap<>(now.entries);
+    Map<String, TreeEntry> base = marks.live().manifest().byPath();
+    for (String path : new Collector(blobs).keep(set.path(), Manifest.of(entries.values()))) {
+      TreeEntry published = base.get(path);
+      if (published != null && published.type() == TreeEntry.Type.FILE) {
+        entries.put(path, published);
+      } else {
+        entries.remove(path);
+      }
+    }
+    return Manifest.of(entries.values());
+  }
+
+  private boolean hasEdits(Manifest now) throws IOException {
+    return !ManifestCodec.digest(now)
+        .equals(ManifestCodec.digest(excludes.selected(marks.live().manifest())));
   }
 
   // ---- what is here ----
@@ -319,6 +367,23 @@ public final class DiskTree implements LocalTree {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  @Override
+  public List<Displaced> displaced() throws IOException {
+    return aside.displaced();
+  }
+
+  @Override
+  public boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+    // During an interrupted switch, a copy may still be the live file.
+    return !marks.areBetween() && aside.releaseCopiesIn(version, proven);
+  }
+
+  @Override
+  public void dismiss() throws IOException {
+    switching.makeOwn();
+    aside.dismiss();
   }
 
   @Override

@@ -141,6 +141,22 @@ final class OpenTree implements Closeable {
     }
   }
 
+  /** As {@link #setOwnerAndMode}, for a file or link whose content stays. */
+  void setFileAccess(TreeEntry entry) throws IOException {
+    steps.next("chmod " + entry.path());
+    Path file = root.resolve(entry.path());
+    PosixFileAttributeView view = view(entry.path());
+    if (entry.type() == Type.FILE && Acls.has(file)) {
+      Acls.copyWithin(file, file, entry.mode());
+      owners.setOwner(view, entry);
+      return;
+    }
+    if (entry.type() == Type.FILE) {
+      view.setPermissions(Owners.permissions(entry.mode() & Stat.of(file).permissions()));
+    }
+    owners.set(view, entry);
+  }
+
   /** Gives a file the time that it should have, if it has another one and is as it was seen. */
   void setTime(TreeEntry entry, Stat is) throws IOException {
     if (entry.type() == Type.FILE

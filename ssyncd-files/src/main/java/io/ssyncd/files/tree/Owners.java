@@ -115,7 +115,7 @@ final class Owners {
     view.setGroup(group(entry.group()));
   }
 
-  private static Set<PosixFilePermission> permissions(int mode) {
+  static Set<PosixFilePermission> permissions(int mode) {
     Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
     int bit = 0400;
     for (PosixFilePermission each : PosixFilePermission.values()) { // the owner's first

@@ -1,6 +1,8 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.Merge;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
@@ -14,10 +16,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +29,11 @@ final class Switch {
   private final Path root;
   private final Found live;
   private final Map<String, TreeEntry> wanted;
-  private final List<Map<String, TreeEntry>> known;
+  private final Map<String, TreeEntry> incoming;
+  private final Map<String, TreeEntry> base;
+  private final Map<String, TreeEntry> unfinished;
+  private final SwitchPlan plan;
+  private final long baseVersion;
   private final long version;
   private final StagedTree staged;
   private final Aside aside;
@@ -45,30 +49,40 @@ final class Switch {
   private boolean putAside;
 
   /**
+   * The manifests that a switch compares.
+   *
+   * @param base the version that the directory held last
+   * @param unfinished the target of an earlier switch that could not be completed, or empty
+   * @param merged the incoming version with the local edits that stay
+   */
+  record Trees(Mark base, Manifest unfinished, Manifest incoming, Manifest merged) {}
+
+  /**
    * Nothing yet.
    *
    * @param root of the live tree
    * @param live what is there
-   * @param next the version that is wanted
-   * @param before versions that were there; what is neither in them nor wanted was edited here
    * @param tree the live tree, opened
    * @param own the directory that the staged one is in, opened
    */
   Switch(
       Path root,
       Found live,
-      Mark next,
-      List<Manifest> before,
+      SwitchPlan plan,
+      Trees trees,
       StagedTree staged,
       Aside aside,
       OpenTree tree,
       OpenTree own) {
     this.root = root;
     this.live = live;
-    this.wanted = next.manifest().byPath();
-    this.known =
-        Stream.concat(Stream.of(next.manifest()), before.stream()).map(Manifest::byPath).toList();
-    this.version = next.version();
+    this.plan = plan;
+    this.wanted = trees.merged().byPath();
+    this.incoming = trees.incoming().byPath();
+    this.base = trees.base().manifest().byPath();
+    this.unfinished = trees.unfinished().byPath();
+    this.baseVersion = trees.base().version();
+    this.version = plan.version();
     this.staged = staged;
     this.aside = aside;
     this.tree = tree;
@@ -81,6 +95,7 @@ final class Switch {
     there.addAll(live.entries.keySet());
     there.addAll(live.strange);
     there.addAll(live.abandoned);
+    preserveKnownEdits(there);
     for (String path : List.copyOf(there)) {
       if (isInTheWay(path)) {
         remove(path, true);
@@ -97,13 +112,34 @@ final class Switch {
       }
     }
     for (String path : there) {
-      if (!wanted.containsKey(path)) {
+      if (isUnwanted(path)) {
         remove(path, false);
       }
     }
     for (TreeEntry directory : toOpen) {
       tree.setOwnerAndMode(directory.path(), directory);
     }
+  }
+
+  /** A merge leaves alone what no version can hold, such as a link that leads out of the set. */
+  private boolean isUnwanted(String path) {
+    return !wanted.containsKey(path) && !(plan.cause().merges() && live.strange.contains(path));
+  }
+
+  /** Preserves the edits that the scan found with one sync, instead of one for each file. */
+  private void preserveKnownEdits(Set<String> there) throws IOException {
+    for (String path : there) {
+      TreeEntry found = live.entries.get(path);
+      if (found != null
+          && found.type() != Type.DIRECTORY
+          && !Merge.sameContent(found, wanted.get(path))
+          && !isInVersion(found)
+          && stat(path) != null) {
+        aside.keep(path, causeFor(found), baseVersion, version);
+        putAside = true;
+      }
+    }
+    aside.sync();
   }
 
   /** Directories that could not be deleted, for there is something in them that is left alone. */
@@ -123,8 +159,8 @@ final class Switch {
 
   /** Notes it if an entry was here, by the version before, and was not since. */
   private void noteIfUndone(TreeEntry entry, @Nullable TreeEntry found) {
-    boolean kept = found == null || hasContentsOf(found, entry);
-    if (kept && known.size() > 1 && entry.matches(known.get(1).get(entry.path()))) {
+    boolean kept = found == null || Merge.sameContent(found, entry);
+    if (kept && entry.matches(base.get(entry.path()))) {
       undone.add(entry.path());
     }
   }
@@ -166,7 +202,7 @@ final class Switch {
 
   private void moveAside(String path) throws IOException {
     tree.rewind();
-    aside.move(root, path, version);
+    aside.move(path, causeFor(null), baseVersion, version);
     putAside = true;
   }
 
@@ -205,14 +241,23 @@ final class Switch {
   private void place(TreeEntry entry) throws IOException {
     String path = entry.path();
     Stat seen = live.stats.get(path);
-    if (seen != null && entry.matches(live.entries.get(path))) {
-      tree.setTime(entry, seen); // what was edited a moment ago is newer, and stays
+    TreeEntry found = live.entries.get(path);
+    TreeEntry sent = incoming.get(path);
+    if (seen != null && entry.matches(found)) {
+      if (entry.matches(sent)) {
+        tree.setTime(entry, seen); // what was edited a moment ago is newer, and stays
+      }
       return;
     }
-    noteIfUndone(entry, live.entries.get(path));
+    if (!Merge.sameContent(entry, sent)) { // Local content with the version's owner and mode.
+      tree.setFileAccess(entry);
+      return;
+    }
+    noteIfUndone(entry, found);
     Stat is = stat(path);
     String source = version + "/" + path;
-    if (!staged.has(path)) { // it was edited here since, or another crash took it
+    // It is not staged if it was edited here since, or if it keeps a local owner or mode.
+    if (!staged.has(path) || !entry.matches(sent)) {
       staged.make(entry);
       source = StagedTree.MADE;
       is = stat(path); // that took a while
@@ -226,20 +271,34 @@ final class Switch {
   /** Puts aside what is in no version that is known, also if it came a moment ago or is to come. */
   private void keepEdits(String path, Stat is) throws IOException {
     TreeEntry found = live.entries.get(path);
-    if (found == null
+    boolean edited = found == null || !isInVersion(found);
+    if (edited
         || !is.equals(live.stats.get(path))
-        || known.stream().noneMatch(each -> hasContentsOf(found, each.get(path)))
         || (is.kind() == Stat.FILE && NativeFiles.isBeingWritten(root.resolve(path)))) {
-      aside.keep(root, path, version);
+      aside.keep(path, edited ? causeFor(found) : Cause.BEING_WRITTEN, baseVersion, version);
+      aside.sync();
       putAside = true;
+      Stat now = stat(path);
+      if (now != null && now.inode() != is.inode()) { // It was replaced during the sync.
+        keepEdits(path, now);
+      }
     }
   }
 
-  private static boolean hasContentsOf(TreeEntry one, @Nullable TreeEntry other) {
-    return other != null
-        && one.type() == other.type()
-        && Objects.equals(one.hash(), other.hash())
-        && Objects.equals(one.target(), other.target());
+  private boolean isInVersion(TreeEntry found) {
+    String path = found.path();
+    return Merge.sameContent(found, incoming.get(path))
+        || (!plan.preserveBase()
+            && (Merge.sameContent(found, base.get(path))
+                || Merge.sameContent(found, unfinished.get(path))));
+  }
+
+  /** During a roll-back, an edit that was not part of the outgoing version is a conflict. */
+  private Cause causeFor(@Nullable TreeEntry found) {
+    return plan.cause() == Cause.ROLLED_BACK
+            && (found == null || !Merge.sameContent(found, base.get(found.path())))
+        ? Cause.CONFLICT
+        : plan.cause();
   }
 
   /** What is there in this moment; null for nothing. */

@@ -1,10 +1,14 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Blobs;
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.EditHistory;
+import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
 import io.ssyncd.files.TreeEntry;
@@ -17,6 +21,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -43,12 +48,14 @@ final class FakeHost {
   SortedMap<String, String> service = new TreeMap<>();
 
   final List<Map<String, String>> aside = new ArrayList<>();
+  private final Map<Displaced, String> displaced = new LinkedHashMap<>();
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
   private long version;
   private Manifest held = Manifest.EMPTY;
   private @Nullable Manifest journal;
   private long journalVersion;
+  private final Map<String, String> journalTexts = new TreeMap<>();
   private boolean edited = true;
   private boolean immutable;
   private boolean copying;
@@ -129,6 +136,8 @@ final class FakeHost {
     live.clear();
     blobs.clear();
     aside.clear();
+    displaced.clear();
+    held = Manifest.EMPTY;
     service = new TreeMap<>();
     version = 0;
     journal = null;
@@ -165,10 +174,7 @@ final class FakeHost {
 
   private void apply(Manifest next, long number) {
     live.clear();
-    for (TreeEntry entry : next.entries()) {
-      byte[] bytes = blobs.get(Objects.requireNonNull(entry.hash()));
-      live.put(entry.path(), new String(bytes, StandardCharsets.UTF_8));
-    }
+    live.putAll(journalTexts);
     version = number;
     held = next;
     journal = null;
@@ -198,6 +204,7 @@ final class FakeHost {
   final class Process implements LocalTree, Blobs {
     private FileSet set;
     private final Map<Long, Manifest> staged = new HashMap<>();
+    private final EditHistory history = new EditHistory();
     private volatile boolean dead;
 
     Process(FileSet set) {
@@ -348,7 +355,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean switchTo(long number, Manifest next, @Nullable Manifest before)
+    public boolean switchTo(long number, Manifest next, Displaced.Cause cause, boolean preserveBase)
         throws IOException {
       synchronized (FakeHost.this) {
         alive();
@@ -358,14 +365,28 @@ final class FakeHost {
         if (!next.equals(staged.get(number))) {
           throw new IllegalStateException("version " + number + " was not staged");
         }
-        Map<String, String> edits = new TreeMap<>(live);
-        Map<String, TreeEntry> known = new HashMap<>();
-        manifest(live).entries().forEach(entry -> known.put(entry.path(), entry));
-        for (Manifest of : before == null ? List.of(next) : List.of(next, before)) {
-          of.entries().stream()
-              .filter(entry -> entry.matches(known.get(entry.path())))
-              .forEach(entry -> edits.remove(entry.path()));
+        Map<String, TreeEntry> base = held.byPath();
+        Map<String, TreeEntry> local = manifest(live).byPath();
+        history.observe(base, local);
+        Manifest merged =
+            cause.merges() && version != 0 ? Merge.of(base, local, next.byPath(), history) : next;
+        journalTexts.clear();
+        for (TreeEntry entry : merged.entries()) {
+          journalTexts.put(
+              entry.path(),
+              entry.matches(local.get(entry.path()))
+                  ? live.get(entry.path())
+                  : new String(blobs.get(entry.hash()), StandardCharsets.UTF_8));
         }
+        Map<String, String> edits = new TreeMap<>(live);
+        edits.entrySet().removeAll(journalTexts.entrySet());
+        edits.keySet().removeIf(path -> !preserveBase && local.get(path).matches(base.get(path)));
+        edits.forEach(
+            (path, text) ->
+                displaced.put(
+                    new Displaced(
+                        path, "aside/" + aside.size() + "/" + path, cause, version, number),
+                    text));
         if (!edits.isEmpty()) {
           aside.add(edits);
         }
@@ -374,6 +395,47 @@ final class FakeHost {
         step("switch");
         apply(next, number);
         return !edits.isEmpty();
+      }
+    }
+
+    @Override
+    public long resume() {
+      return live();
+    }
+
+    @Override
+    public void observe() {}
+
+    @Override
+    public List<Displaced> displaced() {
+      synchronized (FakeHost.this) {
+        return List.copyOf(displaced.keySet());
+      }
+    }
+
+    @Override
+    public boolean releaseCopiesIn(long number, Manifest proven) {
+      synchronized (FakeHost.this) {
+        displaced
+            .entrySet()
+            .removeIf(
+                copy ->
+                    number >= copy.getKey().base()
+                        && proven
+                            .entries()
+                            .containsAll(
+                                manifest(
+                                        new TreeMap<>(
+                                            Map.of(copy.getKey().path(), copy.getValue())))
+                                    .entries()));
+        return true;
+      }
+    }
+
+    @Override
+    public void dismiss() {
+      synchronized (FakeHost.this) {
+        displaced.clear();
       }
     }
 
@@ -393,9 +455,12 @@ final class FakeHost {
     }
 
     @Override
-    public void reload() throws RefusedException {
+    public void reload() throws IOException, RefusedException {
       synchronized (FakeHost.this) {
         step("reload");
+        if (!manifest(live).equals(held) && live.containsValue("refuse " + name)) {
+          throw new EditsRefusedException(new RefusedException(Reason.CHECK, "an edit is bad"));
+        }
         reloads.add(name);
         for (Map.Entry<String, String> file : live.entrySet()) {
           if (file.getValue().equals("crash " + name)) {

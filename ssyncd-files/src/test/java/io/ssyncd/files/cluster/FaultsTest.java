@@ -83,9 +83,17 @@ class FaultsTest {
     }
     // Whoever dies does so within its next publication, if it has a part in one.
     mend(cluster);
-    String author = pick(MEMBERS, random);
+    // Edits stay on their member until it publishes them, so each member gets a turn.
     FilesCluster.awaitThat(
-        "all are equal", () -> isPublished(cluster, author) && isEqualSoon(cluster));
+        "all are equal",
+        () -> {
+          for (String author : MEMBERS) {
+            if (!isPublished(cluster, author)) {
+              return false;
+            }
+          }
+          return isEqualSoon(cluster);
+        });
     Set<String> kept = new HashSet<>();
     MEMBERS.forEach(member -> kept.addAll(cluster.host(member).texts()));
     assertThat(kept).containsAll(written);

@@ -410,7 +410,8 @@ class FileSetsTest {
     Function<String, List<ClusterService>> with = cluster.nodes.services;
     cluster.nodes.services = name -> name.equals("w") ? List.of() : with.apply(name);
     cluster.start();
-    awaitThat("it is said", () -> warnings("a").equals(List.of("files-differ")));
+    awaitThat(
+        "it is said", () -> warnings("a").equals(List.of("files-differ", "files-not-started")));
     cluster.host("a").edit("index", "hello");
     assertThat(cluster.publish("a"))
         .failsWithin(PATIENCE)
@@ -421,7 +422,7 @@ class FileSetsTest {
     cluster.nodes.services = with;
     cluster.nodes.stop("w");
     cluster.restart("w");
-    awaitThat("all have them", () -> warnings("a").isEmpty());
+    awaitThat("all have them", () -> !warnings("a").contains("files-differ"));
     assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
     cluster.awaitEqual(List.of("a", "b"));
   }

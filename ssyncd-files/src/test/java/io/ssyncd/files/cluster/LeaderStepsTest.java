@@ -42,7 +42,16 @@ class LeaderStepsTest {
 
   private static MemberState state(long live, Progress prepared, Progress reloaded) {
     return new MemberState(
-        live, true, null, null, 0, prepared, reloaded, new Setup(List.of(), ""), "");
+        live,
+        true,
+        null,
+        null,
+        0,
+        prepared,
+        reloaded,
+        new Setup(List.of(), ""),
+        "",
+        DisplacedReport.NONE);
   }
 
   private void prepared(String member, Progress.State state, String why) {

@@ -69,7 +69,7 @@ class CheckTest {
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThat(two.etc.resolve(".ssyncd/8/a.cfg")).hasContent("new");
     assertThat(two.etc.resolve(".ssyncd/8/b.cfg")).doesNotExist();
-    assertThat(two.tree().switchTo(8, next, null)).isFalse();
+    assertThat(two.tree().switchTo(8, next)).isFalse();
     assertThat(two.read("local")).isEqualTo("mine");
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "certs", "local");
   }

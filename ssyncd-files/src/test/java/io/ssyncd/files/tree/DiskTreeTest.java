@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
@@ -105,13 +106,12 @@ class DiskTreeTest {
     Files.delete(one.etc.resolve("c"));
     one.write("a", "2");
 
-    assertThat(two.take(9, one.collect(), one)).isTrue();
+    assertThat(two.take(9, one.collect(), one)).isFalse();
 
-    assertEqual();
-    assertThat(two.names()).containsExactly("a");
-    assertThat(two.aside(9, "b")).isEqualTo("edited");
-    assertThat(two.aside(9, "mine")).isEqualTo("new");
-    assertThat(two.etc.resolve(".ssyncd/aside/9/a")).doesNotExist();
+    assertThat(two.names()).containsExactly("a", "b", "mine");
+    assertThat(two.read("a")).isEqualTo("2");
+    assertThat(two.read("b")).isEqualTo("edited");
+    assertThat(two.tree().aside()).isEmpty();
   }
 
   /** Two edits in a row: the first one's version comes while the second is there already. */
@@ -127,8 +127,8 @@ class DiskTreeTest {
         .isZero();
 
     Manifest second = one.collect();
-    one.tree().switchTo(8, second, first);
-    assertThat(one.tree().switchTo(9, first, second)).isFalse(); // an old one again
+    one.tree().switchTo(8, second);
+    assertThat(one.tree().switchTo(9, first)).isFalse(); // an old one again
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -249,7 +249,7 @@ class DiskTreeTest {
     assertThat(one.collect()).isNotEqualTo(first);
 
     editUntold(two, "b", "untold");
-    assertThat(two.take(7, first, one)).isTrue();
+    assertThat(two.tree().switchTo(7, first, Cause.LAST_KNOWN, false)).isTrue();
     assertThat(two.read("b")).isEqualTo("1");
   }
 
@@ -291,14 +291,14 @@ class DiskTreeTest {
   /** Of such a one only the changed files are staged. */
   @Test
   void aDirectoryThatWasDeletedAfterTheStagingComesWhole() throws Exception {
-    one.write("dir/a", "1").write("dir/b", "1").write("other", "1");
+    one.write("dir/a", "1").write("dir/b", "1").write("other", "1"); // Most files go.
     Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
     two.take(7, one.collect(), one);
     Manifest next = one.write("dir/a", "2").collect();
     two.fetch(next, one);
     two.tree().stage(8, next);
     StagedTree.deleteAll(two.etc.resolve("dir"));
-    two.open(Steps.UNHEARD).switchTo(8, next, null);
+    two.open(Steps.UNHEARD).switchTo(8, next);
     assertEqual();
   }
 
@@ -311,7 +311,7 @@ class DiskTreeTest {
     two.blobs.giveWayTo(() -> asked.incrementAndGet() > 0);
     List<Integer> told = new ArrayList<>();
     two.tree().stage(7, next, told::add);
-    two.tree().switchTo(7, next, null);
+    two.tree().switchTo(7, next);
     assertThat(told).containsExactly(1, 2);
     assertThat(asked).hasPositiveValue();
     assertEqual();
@@ -438,7 +438,7 @@ class DiskTreeTest {
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
 
     two.take(9, second, one);
-    assertThat(two.tree().switchTo(7, first, second)).isFalse();
+    assertThat(two.tree().switchTo(7, first)).isFalse();
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(two.tree().live()).isEqualTo(7);
   }

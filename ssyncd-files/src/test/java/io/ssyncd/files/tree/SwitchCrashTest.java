@@ -3,6 +3,8 @@ package io.ssyncd.files.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import java.nio.file.Files;
@@ -65,7 +67,8 @@ class SwitchCrashTest {
                 }
               });
       tree.stage(7, first);
-      assertThatThrownBy(() -> tree.switchTo(7, first, first)).isInstanceOf(Killed.class);
+      assertThatThrownBy(() -> tree.switchTo(7, first, Cause.LAST_KNOWN, false))
+          .isInstanceOf(Killed.class);
 
       Manifest found = one.open(Steps.UNHEARD).scan(true);
 
@@ -78,10 +81,12 @@ class SwitchCrashTest {
     try (TestHost one = new TestHost(dir.resolve(step + "/one"));
         TestHost two = new TestHost(dir.resolve(step + "/two"))) {
       one.write("a", "1").write("b", "1").write("gone", "1").write("dir/x", "1").write("file", "1");
-      one.link("link", "a");
+      one.link("link", "a").write("unwanted", "1").write("c", "1").write("d", "1");
       Manifest first = one.collect();
       two.take(7, first, one);
       two.write("a", "edited").write("gone", "edited").write("dir/mine", "new");
+      two.write("own/file", "new");
+      Files.delete(two.etc.resolve("unwanted"));
 
       StagedTree.deleteAll(one.etc.resolve("dir"));
       Files.delete(one.etc.resolve("file"));
@@ -95,7 +100,7 @@ class SwitchCrashTest {
       DiskTree tree = two.open(killedAt(step));
       try {
         tree.stage(8, next);
-        assertThat(tree.switchTo(8, next, first)).isTrue();
+        assertThat(tree.switchTo(8, next)).isTrue();
       } catch (Killed e) {
         killed = true;
       }
@@ -106,13 +111,20 @@ class SwitchCrashTest {
       if (tree.live() == 7) { // it had not begun
         assertThat(two.read("a")).as(where).isEqualTo("edited");
         tree.stage(8, next);
-        assertThat(tree.switchTo(8, next, first)).as(where).isTrue();
+        assertThat(tree.switchTo(8, next)).as(where).isTrue();
         found = tree.scan(true);
       }
       assertThat(tree.live()).as(where).isEqualTo(8);
-      assertThat(ManifestCodec.digest(found)).as(where).isEqualTo(ManifestCodec.digest(next));
+      one.write("gone", "edited").write("own/file", "new");
+      Files.delete(one.etc.resolve("unwanted"));
+      assertThat(ManifestCodec.digest(found))
+          .as(where)
+          .isEqualTo(ManifestCodec.digest(one.collect()));
+      assertThat(tree.displaced())
+          .as(where)
+          .extracting(Displaced::path)
+          .containsExactlyInAnyOrder("a", "dir/mine");
       assertThat(two.aside(8, "a")).as(where).isEqualTo("edited");
-      assertThat(two.aside(8, "gone")).as(where).isEqualTo("edited");
       assertThat(two.aside(8, "dir/mine")).as(where).isEqualTo("new");
       assertThat(two.etc.resolve(".ssyncd/journal")).as(where).doesNotExist();
       return killed;

@@ -85,7 +85,7 @@ final class TestHost implements AutoCloseable {
   boolean take(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
     tree().stage(version, next);
-    return tree().switchTo(version, next, null);
+    return tree().switchTo(version, next);
   }
 
   /** What was put aside under a version, by its path. */

@@ -245,7 +245,7 @@ class WithholdingTest {
 
     host.fetch(next, other);
     tree.stage(8, next);
-    tree.switchTo(8, next, null);
+    tree.switchTo(8, next);
 
     shell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
     assertThat(tree.scan(false)).isEqualTo(next);

@@ -811,16 +811,35 @@ public enum WarningCatalogue {
           + " set is replicated.",
       "Fix each file as the message says, or add it to `exclude` on all members. The file is"
           + " published, and the warning ends, when the cause is gone."),
+  FILES_NOT_STARTED(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PUBLIC,
+      "A file set has not been started",
+      "On the member whose files are right, run ssyncdctl files write SET.",
+      "A [set](files.md) is declared but has no version yet. None of its files are replicated.",
+      "Run `ssyncdctl files write SET` on the member whose files are right."),
+  FILES_DISPLACED(
+      Topic.FILES,
+      Severity.DEGRADED,
+      Privacy.PRIVATE,
+      "An edit left the live directory",
+      "Copy back what you still want, then run ssyncdctl files dismiss SET.",
+      "A user's content was [replaced or rolled back](files.md#displaced-edits), and is in no"
+          + " version. Every member reports the member, the file, the reason and the path of the"
+          + " copy. The warning affects neither leadership nor the VIP.",
+      "Review the copy on the member that the message names. The warning ends when a version has"
+          + " that content at that path, or with `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
       Topic.FILES,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Conflicting local edits were set aside",
-      "Review .ssyncd/aside in that directory, then ssyncdctl files write SET.",
-      "Edits on this host lost a conflict, or were made while it was disconnected. They were set"
-          + " aside when the live version arrived. The message gives that version's number.",
+      "Review .ssyncd/aside in that directory, then delete what you do not need.",
+      "This host has copies of edits that left the live directory. They include dismissed copies"
+          + " and those that release 1.0.0 made, which `files-displaced` does not report.",
       "Review `.ssyncd/aside/VERSION` below the set's `path`, and copy what you still want into the"
-          + " live files. `ssyncdctl files write SET` on this host ends the warning."),
+          + " live files. Deleting those directories ends the warning."),
   FILES_BEHIND(
       Topic.FILES,
       Severity.DEGRADED,

@@ -1,0 +1,38 @@
+package io.ssyncd.ctl;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code files dismiss}. */
+@Command(
+    name = "dismiss",
+    description = {
+      "Ends the warning files-displaced for a set, on all members.",
+      "The copies stay in .ssyncd/aside until the set's keep limit prunes them."
+    },
+    footer = {
+      "",
+      "Examples:",
+      "  ssyncdctl files dismiss haproxy     after you have reviewed the copies",
+      "",
+      "Exit codes: 0 dismissed, or nothing to dismiss, 65 no such set,",
+      "75 a member with copies did not respond."
+    })
+final class FilesDismissCommand implements Callable<Integer> {
+  @ParentCommand private @Nullable FilesCommand parent;
+
+  @Parameters(index = "0", paramLabel = "SET", description = "The file set.")
+  private String set = "";
+
+  @Override
+  public Integer call() throws ControlException {
+    Main tool = Objects.requireNonNull(parent).main();
+    ObjectNode request = Main.request("files-dismiss").put("set", set);
+    return tool.print(tool.askForSteps(request, "dismissing " + set), FilesText::dismissed);
+  }
+}

@@ -1,0 +1,47 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.control.Reply;
+import io.ssyncd.daemon.control.Verb;
+import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.log.LogUnavailableException;
+import java.io.IOException;
+import java.util.List;
+
+/** {@code files-dismiss}. Unlike the other verbs, it also works on a member without the set. */
+final class DismissVerb implements Verb {
+  private final FileSets sets;
+
+  DismissVerb(FileSets sets) {
+    this.sets = sets;
+  }
+
+  @Override
+  public void answer(ObjectNode request, Reply reply)
+      throws IOException, InterruptedException, LogUnavailableException {
+    String set = request.path("set").asText();
+    List<Dismissal> results;
+    try {
+      results = Awaited.end(sets.dismiss(set), () -> "waiting for the members", reply);
+    } catch (RefusedException | IllegalArgumentException e) {
+      reply.error(Exit.REFUSED, String.valueOf(e.getMessage()));
+      return;
+    }
+    ObjectNode document = JsonNodeFactory.instance.objectNode().put("set", set);
+    ArrayNode members = document.putArray("members");
+    for (Dismissal each : results) {
+      members
+          .addObject()
+          .put("name", each.member())
+          .put("copies", each.copies())
+          .put("error", each.error());
+    }
+    boolean complete = results.stream().allMatch(each -> each.error() == null);
+    reply.result(complete ? Exit.OK : Exit.TRY_AGAIN, document);
+  }
+}

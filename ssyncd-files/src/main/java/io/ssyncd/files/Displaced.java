@@ -1,0 +1,41 @@
+package io.ssyncd.files;
+
+/**
+ * A user's content that left the live directory, and the copy that preserves it.
+ *
+ * @param path where the content was, relative to the set's directory
+ * @param copy where it is now, relative to the set's directory
+ * @param base the version that the directory held before; 0 for none
+ * @param version the version that took the content's place
+ */
+public record Displaced(String path, String copy, Cause cause, long base, long version) {
+  /** Why a switch replaces local content. The names are stored on disk. */
+  public enum Cause {
+    CONFLICT("version %d changed the same path"),
+    ROLLED_BACK("the version that contained it was rolled back to version %d"),
+    FIRST_VERSION("it was there before this member received its first version, %d"),
+    EMPTIED("most files were missing, so the directory was refilled with version %d"),
+    REPLACED("files restore or files write --from replaced it with version %d"),
+    LAST_KNOWN("files restore --last-known replaced it with version %d"),
+    CHECK_FAILED("the local edits did not pass the check together with version %d"),
+    RELOAD_FAILED("the service could not reload version %d together with the local edits"),
+    INTERRUPTED("it was found when an interrupted switch to version %d was completed"),
+    BEING_WRITTEN("it was being written when version %d replaced it");
+
+    private final String format;
+
+    Cause(String format) {
+      this.format = format;
+    }
+
+    /** Returns whether such a switch leaves edits in place that do not conflict. */
+    public boolean merges() {
+      return this == CONFLICT || this == ROLLED_BACK;
+    }
+  }
+
+  /** Returns the cause as a clause for operators. */
+  public String reason() {
+    return cause.format.replace("%d", Long.toString(version));
+  }
+}

@@ -1,0 +1,20 @@
+package io.ssyncd.files;
+
+import java.io.IOException;
+
+/** The service was not reloaded, because the directory has local edits that no check has passed. */
+public final class EditsRefusedException extends IOException {
+  private static final long serialVersionUID = 1;
+
+  private final boolean busy;
+
+  public EditsRefusedException(RefusedException cause) {
+    super("it was edited again here, and the edits are refused: " + cause.getMessage(), cause);
+    this.busy = cause.reason() == RefusedException.Reason.BUSY;
+  }
+
+  /** Returns whether a file was still being written, so that the check could not run. */
+  public boolean isBusy() {
+    return busy;
+  }
+}

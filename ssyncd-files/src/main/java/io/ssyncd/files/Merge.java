@@ -1,0 +1,125 @@
+package io.ssyncd.files;
+
+import io.ssyncd.files.TreeEntry.Type;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The three-way merge of a member's directory with an incoming version, path by path.
+ *
+ * <p>Merging a partly switched directory again gives the same result, so an interrupted switch can
+ * be repeated.
+ */
+public final class Merge {
+  private Merge() {}
+
+  /**
+   * Returns what the directory should hold: the incoming version, plus the local edits that do not
+   * conflict with it. The incoming version wins a conflict, and an edit wins against a deletion.
+   *
+   * @param base the version that the directory held last
+   * @param local the directory
+   */
+  public static Manifest of(
+      Map<String, TreeEntry> base,
+      Map<String, TreeEntry> local,
+      Map<String, TreeEntry> incoming,
+      EditHistory history) {
+    Set<String> paths = new HashSet<>(local.keySet());
+    paths.addAll(incoming.keySet());
+    Map<String, TreeEntry> merged = new HashMap<>();
+    for (String path : paths) {
+      TreeEntry entry = merge(base.get(path), local.get(path), incoming.get(path), history);
+      if (entry != null) {
+        merged.put(path, entry);
+      }
+    }
+    // What the incoming version changed needs its directories, whatever took their place here.
+    for (TreeEntry entry : incoming.values()) {
+      if (!sameContent(entry, base.get(entry.path()))
+          && sameContent(entry, merged.get(entry.path()))) {
+        for (String at = TreeRules.parent(entry.path()); !at.isEmpty(); at = TreeRules.parent(at)) {
+          if (!isDirectory(merged.get(at))) {
+            merged.put(at, Objects.requireNonNull(incoming.get(at)));
+          }
+        }
+      }
+    }
+    // A local edit keeps its directories, unless the incoming version put a file or link there.
+    for (String path : List.copyOf(merged.keySet())) {
+      if (isBelowFile(path, merged)) {
+        merged.remove(path);
+      } else {
+        for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+          merged.computeIfAbsent(at, up -> local.getOrDefault(up, incoming.get(up)));
+        }
+      }
+    }
+    return Manifest.of(merged.values());
+  }
+
+  private static @Nullable TreeEntry merge(
+      @Nullable TreeEntry base,
+      @Nullable TreeEntry local,
+      @Nullable TreeEntry incoming,
+      EditHistory history) {
+    boolean keepsLocal =
+        !sameContent(local, base)
+            && !sameContent(local, incoming)
+            && (incoming == null || sameContent(incoming, base) || history.contains(incoming));
+    TreeEntry content = keepsLocal ? local : incoming;
+    if (base == null || local == null || incoming == null || content == null) {
+      return content;
+    }
+    if (local.type() != base.type() || incoming.type() != base.type()) {
+      return content;
+    }
+    // Owner, group and mode merge as a unit: a mixture could grant what neither side granted.
+    boolean laterStep = keepsLocal && history.contains(incoming) && !sameAccess(local, base);
+    TreeEntry access = laterStep || sameAccess(incoming, base) ? local : incoming;
+    return new TreeEntry(
+        content.path(),
+        content.type(),
+        access.mode(),
+        access.owner(),
+        access.group(),
+        content.modifiedMs(),
+        content.size(),
+        content.hash(),
+        content.target());
+  }
+
+  /** Returns whether both are absent, or have the same type and the same bytes or link target. */
+  public static boolean sameContent(@Nullable TreeEntry one, @Nullable TreeEntry other) {
+    if (one == null || other == null) {
+      return one == null && other == null;
+    }
+    return one.type() == other.type()
+        && Objects.equals(one.hash(), other.hash())
+        && Objects.equals(one.target(), other.target());
+  }
+
+  private static boolean sameAccess(TreeEntry one, TreeEntry other) {
+    return one.mode() == other.mode()
+        && one.owner().equals(other.owner())
+        && one.group().equals(other.group());
+  }
+
+  private static boolean isDirectory(@Nullable TreeEntry entry) {
+    return entry != null && entry.type() == Type.DIRECTORY;
+  }
+
+  private static boolean isBelowFile(String path, Map<String, TreeEntry> entries) {
+    for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+      if (entries.containsKey(at) && !isDirectory(entries.get(at))) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,52 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Dismissal;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Dismisses a set's copies on every member that reports some. It needs no quorum. */
+final class Dismissals {
+  private Dismissals() {}
+
+  static CompletableFuture<List<Dismissal>> run(HostSets sets, String set) {
+    if (!sets.peers().setNames().contains(set)) {
+      throw new IllegalArgumentException("no member reports a set " + set);
+    }
+    // The request goes out only after a fresh poll, so that it covers what any member shows.
+    return sets.peers()
+        .refresh()
+        .thenCompose(refreshed -> dismissAll(sets, set))
+        .thenCompose(results -> sets.peers().refresh().thenApply(refreshed -> results));
+  }
+
+  private static CompletableFuture<List<Dismissal>> dismissAll(HostSets sets, String set) {
+    List<CompletableFuture<Dismissal>> results =
+        sets.shared().link().members().stream()
+            .filter(member -> reported(sets, member, set) > 0)
+            .map(member -> dismiss(sets, member, set))
+            .toList();
+    return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
+        .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+  }
+
+  private static int reported(HostSets sets, ClusterLink.Member member, String set) {
+    MemberState state = sets.peers().state(member, set);
+    return state == null ? 0 : state.displaced().count();
+  }
+
+  private static CompletableFuture<Dismissal> dismiss(
+      HostSets sets, ClusterLink.Member member, String set) {
+    int reported = reported(sets, member, set);
+    Bytes request = Question.dismiss(set).encode();
+    CompletableFuture<byte[]> response =
+        member.self()
+            ? sets.answers().answer(member.name(), request.toArray())
+            : sets.shared().link().ask(member.name(), request);
+    return response
+        .thenApply(bytes -> new Dismissal(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
+        .exceptionally(error -> new Dismissal(member.name(), reported, Shared.reason(error)));
+  }
+}

@@ -1,0 +1,134 @@
+package io.ssyncd.files.tree;
+
+import io.ssyncd.files.Displaced;
+import io.ssyncd.log.OwnFiles;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The durable list of copies that are neither in a version nor dismissed: {@code
+ * PATH/.ssyncd/displaced}. Copies that release 1.0.0 made are not in it. If the file is deleted
+ * while the daemon runs, the list survives in memory. Not thread-safe.
+ *
+ * <pre>
+ * n i32, each: path | copy | cause | base i64 | version i64
+ * </pre>
+ */
+final class DisplacedLog {
+  private static final Logger log = LoggerFactory.getLogger(DisplacedLog.class);
+
+  private final Path file;
+  private final Steps steps;
+  private final Map<String, Displaced> byCopy = new LinkedHashMap<>();
+  private @Nullable Stat loaded;
+  private boolean dirty;
+
+  DisplacedLog(Path own, Steps steps) {
+    this.file = own.resolve("displaced");
+    this.steps = steps;
+  }
+
+  /** Returns the records, the oldest first. */
+  List<Displaced> all() throws IOException {
+    refresh();
+    return List.copyOf(byCopy.values());
+  }
+
+  /** Adds a record unless its copy has one. It is durable after {@link #sync}. */
+  void add(Displaced record) throws IOException {
+    refresh();
+    dirty |= byCopy.putIfAbsent(record.copy(), record) == null;
+  }
+
+  /** Removes records durably. They stay if that fails. */
+  void remove(Collection<Displaced> records) throws IOException {
+    refresh();
+    Map<String, Displaced> rest = new LinkedHashMap<>(byCopy);
+    records.forEach(record -> rest.remove(record.copy()));
+    if (rest.size() < byCopy.size()) {
+      write(rest.values());
+      byCopy.keySet().retainAll(rest.keySet());
+    }
+  }
+
+  /** Writes the list if it differs from the file. */
+  void sync() throws IOException {
+    refresh();
+    if (dirty) {
+      write(byCopy.values());
+    }
+  }
+
+  private void write(Collection<Displaced> records) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream out = new DataOutputStream(bytes)) {
+      out.writeInt(records.size());
+      for (Displaced record : records) {
+        out.writeUTF(record.path());
+        out.writeUTF(record.copy());
+        out.writeUTF(record.cause().name());
+        out.writeLong(record.base());
+        out.writeLong(record.version());
+      }
+    }
+    Path next = file.resolveSibling("displaced.new");
+    steps.next("write displaced");
+    try (FileChannel to = OwnFiles.create(next)) {
+      Contents.write(to, ByteBuffer.wrap(bytes.toByteArray()));
+      to.force(true);
+    }
+    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    NativeFiles.sync(file); // This also makes the copies' links durable.
+    loaded = Stat.of(file);
+    dirty = false;
+  }
+
+  /** Reads the file if it is new to this process, as after a start or a late mount. */
+  private void refresh() throws IOException {
+    Stat now;
+    try {
+      now = Stat.of(file);
+    } catch (NoSuchFileException e) {
+      dirty |= !byCopy.isEmpty();
+      return;
+    }
+    if (now.equals(loaded)) {
+      return;
+    }
+    byte[] bytes = Files.readAllBytes(file);
+    loaded = now;
+    try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
+      for (int left = in.readInt(); left > 0; left--) {
+        Displaced record =
+            new Displaced(
+                in.readUTF(),
+                in.readUTF(),
+                Displaced.Cause.valueOf(in.readUTF()),
+                in.readLong(),
+                in.readLong());
+        byCopy.putIfAbsent(record.copy(), record);
+      }
+    } catch (IOException | IllegalArgumentException e) {
+      log.warn(
+          "{} is damaged ({}). Some copies in the directory aside next to it may not be reported.",
+          file,
+          e.toString());
+    }
+  }
+}
