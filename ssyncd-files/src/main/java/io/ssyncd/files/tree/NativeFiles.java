@@ -158,7 +158,7 @@ final class NativeFiles {
     return new Directory(fd);
   }
 
-  /** Returns an extended attribute, or no bytes if there is none. Follows no final link. */
+  /** Returns an extended attribute, or no bytes if it or the file is absent. Follows no link. */
   static byte[] attribute(Path file, String name) throws IOException {
     byte[] path = bytes(file.toString());
     byte[] value = new byte[0];
@@ -189,7 +189,7 @@ final class NativeFiles {
   }
 
   private static boolean isAttributeAbsent() {
-    return error() == ENODATA || error() == EOPNOTSUPP;
+    return error() == ENODATA || error() == EOPNOTSUPP || error() == Errno.ENOENT.intValue();
   }
 
   static int effectiveUid() {

@@ -119,6 +119,15 @@ final class Settling {
     return churning || isRestless(path);
   }
 
+  /**
+   * The same for a reload or {@code files write}. They wait no longer with a long {@code settle},
+   * because the leader rolls back a version whose reload is late.
+   */
+  boolean mayOmit(String path) {
+    return mayWithhold(path)
+        || (holding && nanos.getAsLong() - heldNanos >= SHORTEST_LIMIT.toNanos());
+  }
+
   /** Returns the paths that a scan withholds because they have just changed. */
   Set<String> changing(Found found, Manifest base) {
     Set<String> changing = justDeleted(found, base);

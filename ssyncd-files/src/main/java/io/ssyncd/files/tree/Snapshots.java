@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +57,7 @@ final class Snapshots {
       Mark live = base.get();
       Set<String> restless = new HashSet<>(settling.changing(found, live.manifest()));
       Snapshot snapshot = new Snapshot(found, live, restless);
-      awaited = awaited(found);
+      awaited = awaited(found, settling::mayWithhold);
       List<Withheld> report = new ArrayList<>(snapshot.withheld());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
@@ -91,9 +92,9 @@ final class Snapshots {
   }
 
   /** Returns the open files that the other edits still wait for. */
-  private List<Withheld> awaited(Found found) {
+  private static List<Withheld> awaited(Found found, Predicate<String> overdue) {
     return found.withheld.entrySet().stream()
-        .filter(each -> each.getValue() == Cause.OPEN && !settling.mayWithhold(each.getKey()))
+        .filter(each -> each.getValue() == Cause.OPEN && !overdue.test(each.getKey()))
         .map(each -> new Withheld(each.getKey(), Cause.OPEN))
         .toList();
   }
@@ -112,7 +113,7 @@ final class Snapshots {
   Snapshot now(Found found, Mark base) throws RefusedException {
     watch.note();
     Snapshot snapshot = new Snapshot(found, base, settling.justDeleted(found, base.manifest()));
-    List<Withheld> awaited = awaited(found);
+    List<Withheld> awaited = awaited(found, settling::mayOmit);
     if (!awaited.isEmpty()) {
       throw Withheld.refusal("", awaited);
     }
@@ -128,7 +129,7 @@ final class Snapshots {
   Snapshot store(Snapshot snapshot) throws IOException, RefusedException {
     List<String> changed = collector.keep(root, snapshot.manifest());
     for (String path : changed) {
-      if (!settling.mayWithhold(path) && !snapshot.withholds(path)) {
+      if (!settling.mayOmit(path) && !snapshot.withholds(path)) {
         throw Collector.changedWhileRead(path);
       }
     }

@@ -1,6 +1,7 @@
 package io.ssyncd.files.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -206,6 +207,24 @@ class WithholdingTest {
     assertThat(tree.isDue()).isTrue();
     assertHas(tree.scan(false), "a.cfg", "h");
     assertThat(tree.withheld()).isEmpty();
+  }
+
+  @Test
+  void aLongSettleDoesNotLetAnOpenFileDelayAReload() throws Exception {
+    tree.close();
+    host.settle = Duration.ofMinutes(10);
+    host.check.add("/bin/true");
+    tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
+    try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
+      log.write('l');
+      tree.scan(false);
+      assertThatThrownBy(tree::reload).hasMessageContaining("log is still being written");
+
+      pass(LIMIT);
+
+      assertThatCode(tree::reload).doesNotThrowAnyException();
+      assertThat(tree.isSettled()).isFalse();
+    }
   }
 
   @Test
