@@ -14,7 +14,7 @@
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-raft</artifactId>
+      <artifactId>ssyncd-sources</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

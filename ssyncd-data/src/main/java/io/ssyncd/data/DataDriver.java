@@ -79,7 +79,8 @@ public interface DataDriver {
   void pull(GenerationName name, Offer from, long epoch) throws IOException;
 
   /**
-   * Destroys snapshots, but those that something set aside needs.
+   * Destroys superseded generations, or the snapshot that {@link #snapshot} has just found equal to
+   * its base. Any other snapshot is set aside. Those that something set aside needs are kept.
    *
    * @param bases of other members: where the file system can, differences to them remain possible
    */
@@ -88,19 +89,29 @@ public interface DataDriver {
   /** What else there is to know of the disk. */
   Facts facts() throws IOException;
 
-  /** Destroys one of {@link Facts#aside}; returns the datasets or paths that went, or would. */
+  /** Destroys one of {@link Facts#aside}; returns all its datasets, snapshots and subvolumes. */
   List<String> drop(String aside, boolean dryRun) throws IOException;
 
   /**
-   * Of the disk.
+   * The state of the disk.
    *
    * @param aside names in {@link Dataset#copies}
-   * @param nested subvolumes within the live set, of which snapshots hold nothing
+   * @param unreplicated the subvolumes and mount points below the live set, whose contents no
+   *     snapshot has; without those in {@link Dataset#unreplicated}
    * @param bookmarks whether differences can start at a snapshot that was destroyed
+   * @param strays the paths whose files {@link #goLive} would set aside
+   * @param obstacles the reasons why {@link #goLive} would fail
    */
   record Facts(
-      long freeBytes, long totalBytes, List<String> aside, List<String> nested, boolean bookmarks) {
+      long freeBytes,
+      long totalBytes,
+      List<String> aside,
+      List<String> unreplicated,
+      boolean bookmarks,
+      List<String> strays,
+      List<String> obstacles) {
     /** Before the first look. */
-    public static final Facts UNKNOWN = new Facts(-1, 0, List.of(), List.of(), false);
+    public static final Facts UNKNOWN =
+        new Facts(-1, 0, List.of(), List.of(), false, List.of(), List.of());
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.data;
 
+import java.util.List;
 import java.util.regex.Pattern;
 
 /**
@@ -9,8 +10,11 @@ import java.util.regex.Pattern;
  * @param live where programs find it on the leader: a ZFS dataset, or the path of a subvolume
  * @param copies where nobody writes: a dataset of that pool, or a directory of that mount. Made if
  *     it is missing; sets may share it
+ * @param unreplicated the mount points and nested subvolumes that are known not to be replicated,
+ *     relative to the set's directory
  */
-public record Dataset(String name, FileSystem fileSystem, String live, String copies) {
+public record Dataset(
+    String name, FileSystem fileSystem, String live, String copies, List<String> unreplicated) {
   /** How many sets a member may have. */
   public static final int MOST_SETS = 16;
 
@@ -30,5 +34,17 @@ public record Dataset(String name, FileSystem fileSystem, String live, String co
     if (!NAME.matcher(name).matches()) {
       throw new IllegalArgumentException("a set's name has up to 48 letters, digits, _ and -");
     }
+    unreplicated = List.copyOf(unreplicated);
+  }
+
+  /** A set that is meant to be replicated completely. */
+  public Dataset(String name, FileSystem fileSystem, String live, String copies) {
+    this(name, fileSystem, live, copies, List.of());
+  }
+
+  /** Returns whether {@link #unreplicated} names a path, or a directory that contains it. */
+  public boolean isKnownUnreplicated(String directory, String path) {
+    return unreplicated.stream()
+        .anyMatch(known -> (path + "/").startsWith(directory + "/" + known + "/"));
   }
 }

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,18 +121,34 @@ final class DataSection {
       Optional<String> zfs = set.string("zfs");
       Optional<String> btrfs = set.string("btrfs");
       String copies = set.required("copies");
+      List<String> unreplicated = unreplicated(set);
       set.end();
       if (zfs.isPresent() == btrfs.isPresent()) {
         named.wrong(name, "has either zfs = POOL/DATASET or btrfs = /PATH");
       } else if (!copies.isEmpty()) {
         Dataset dataset =
             zfs.isPresent()
-                ? new Dataset(name, Dataset.FileSystem.ZFS, zfs.get(), copies)
-                : new Dataset(name, Dataset.FileSystem.BTRFS, btrfs.orElseThrow(), copies);
+                ? new Dataset(name, Dataset.FileSystem.ZFS, zfs.get(), copies, unreplicated)
+                : new Dataset(
+                    name, Dataset.FileSystem.BTRFS, btrfs.orElseThrow(), copies, unreplicated);
         places.check(dataset, set);
         sets.add(dataset);
       }
     }
     return sets;
+  }
+
+  private static List<String> unreplicated(Section set) {
+    List<String> paths = new ArrayList<>();
+    for (String written : set.strings("unreplicated", List.of())) {
+      String path = written.replaceFirst("/+$", "");
+      if (Stream.of(path.split("/", -1)).anyMatch(name -> name.matches("\\.{0,2}"))) {
+        set.wrong(
+            "unreplicated",
+            "takes paths relative to the set, such as var/cache, not \"" + written + "\"");
+      }
+      paths.add(path);
+    }
+    return paths;
   }
 }

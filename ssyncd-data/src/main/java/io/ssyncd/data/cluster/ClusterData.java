@@ -135,7 +135,7 @@ public final class ClusterData implements ClusterService, Datasets {
             "dataset " + set,
             loop == null
                 ? Readiness.unavailable("it is not in this member's data.sets")
-                : loop.readiness(catalogue));
+                : loop.readiness(catalogue, host.view.isIncomplete(set, catalogue)));
       }
     }
     return subjects;

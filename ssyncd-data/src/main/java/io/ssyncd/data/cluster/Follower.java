@@ -14,6 +14,7 @@ final class Follower {
   private final Cluster cluster;
   private final LocalSet local;
   private volatile @Nullable Asking asking;
+  private volatile boolean livePathBlocked;
 
   /** Is finished before a newer one is begun, or a link that keeps breaking would finish none. */
   private @Nullable Generation begun;
@@ -32,6 +33,11 @@ final class Follower {
     return remote;
   }
 
+  /** Returns whether the last turn failed in the steps with which a takeover also begins. */
+  boolean isLivePathBlocked() {
+    return livePathBlocked;
+  }
+
   /** Ends what was begun before an epoch: its source may be dead, and silent for a minute. */
   void cancel(long epoch) {
     Asking now = asking;
@@ -46,8 +52,14 @@ final class Follower {
    * @param asked by an operator, so also below {@code min-free}
    */
   Generation follow(Catalogue catalogue, boolean asked) throws IOException {
-    local.retire(catalogue);
-    local.rejoin(catalogue);
+    boolean cleared = false;
+    try {
+      local.retire(catalogue);
+      local.rejoin(catalogue);
+      cleared = true;
+    } finally {
+      livePathBlocked = !cleared;
+    }
     Generation holds = local.whole(catalogue);
     if (catalogue.newest().isAfter(holds)
         || catalogue.newest().isAfter(catalogue.heldBy(cluster.self))) {

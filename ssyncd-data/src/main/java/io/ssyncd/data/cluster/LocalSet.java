@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,11 +25,13 @@ final class LocalSet {
   final String name;
   final DataDriver disk;
   private final DataConfig config;
+  private final FullCopyFallback fallback;
 
   LocalSet(String name, DataDriver disk, DataConfig config) {
     this.name = name;
     this.disk = disk;
     this.config = config;
+    this.fallback = new FullCopyFallback(name);
   }
 
   /** The newest generation of the line that is whole here; null if there is none. */
@@ -119,14 +120,20 @@ final class LocalSet {
 
   /** Sets aside what the copy has after its last generation that the live set descends from. */
   void rejoin(Catalogue catalogue) throws IOException {
-    Set<String> line =
-        catalogue.line().map(each -> each.snapshot().id()).collect(Collectors.toSet());
     List<Snapshot> held = disk.snapshots();
     Optional<Snapshot> common =
-        head(held.stream().filter(each -> line.contains(each.id())).toList());
+        head(held.stream().filter(each -> isInLine(each, catalogue)).toList());
     if (common.isEmpty() || pending(catalogue, held).isEmpty()) {
       rewind(held, common, catalogue);
     }
+  }
+
+  /** An id alone proves nothing, because btrfs snapshots with different contents can share one. */
+  private static boolean isInLine(Snapshot held, Catalogue catalogue) {
+    return catalogue
+        .line()
+        .map(Generation::snapshot)
+        .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
   }
 
   /** Readies a whole generation to go live; returns the id that it will have there. */
@@ -149,7 +156,7 @@ final class LocalSet {
   /** Success is not that two programs said so, but that the generation is here. */
   Generation pull(Offered offered, Catalogue catalogue) throws IOException {
     Generation generation = offered.generation();
-    disk.pull(generation.name(), offered.offer(), catalogue.epoch());
+    fallback.pull(offered.offer(), offer -> disk.pull(generation.name(), offer, catalogue.epoch()));
     if (!disk.snapshots().contains(generation.snapshot())) {
       throw new IOException(generation.name() + " was received, and is not whole");
     }

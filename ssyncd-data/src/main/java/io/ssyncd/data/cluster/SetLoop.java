@@ -108,7 +108,9 @@ final class SetLoop {
 
   Notice.State state() {
     boolean failing = failure != null;
-    return new Notice.State(liveIn != 0, failing, failing && !hasData);
+    boolean live = liveIn != 0;
+    return new Notice.State(
+        live, failing, failing && !hasData, live && !facts.unreplicated().isEmpty());
   }
 
   /** Of the last turn; null if it went well. */
@@ -120,8 +122,12 @@ final class SetLoop {
     return facts;
   }
 
-  /** Returns whether the set could go live here with current data, as of the last turn. */
-  Readiness readiness(Catalogue catalogue) {
+  /**
+   * Returns whether the set could go live here with current data, as of the last turn.
+   *
+   * @param incomplete whether the live set has data below it that is not replicated
+   */
+  Readiness readiness(Catalogue catalogue, boolean incomplete) {
     Exception last = failure;
     Readiness copy;
     synchronized (age) {
@@ -137,6 +143,19 @@ final class SetLoop {
     }
     if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
       return Readiness.unavailable("it is in use by another process (data-busy)");
+    }
+    if (!catalogue.live().equals(cluster.self)) {
+      if (!facts.obstacles().isEmpty() || (last != null && follower.isLivePathBlocked())) {
+        return Readiness.unavailable("it could not go live on this member (data-failed)");
+      }
+      if (incomplete) {
+        copy =
+            copy.worse(
+                Readiness.notReady(
+                    "its copy lacks the subvolumes or mounts below the live dataset on "
+                        + catalogue.live()
+                        + " (data-nested)"));
+      }
     }
     return inspected
         ? copy
@@ -183,7 +202,9 @@ final class SetLoop {
                   new TreeMap<>()));
           liveIn = 0;
           wake();
-          return lead(now, false);
+          Generation taken = lead(now, false);
+          facts = local.disk.facts();
+          return taken;
         });
   }
 

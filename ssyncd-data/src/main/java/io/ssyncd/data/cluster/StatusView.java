@@ -20,6 +20,7 @@ import java.util.TreeSet;
 /** How the sets stand, from the log, the members' notices and this host's last turns. */
 record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
   private static final Duration NOTICE = Duration.ofDays(1);
+  private static final int MAX_NAMED = 5;
 
   /** The sets of this member, and of all others in reach. */
   SortedSet<String> names() {
@@ -39,6 +40,12 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
         && catalogue.epoch() == cluster.epoch()
         && cluster.isReachable(catalogue.live())
         && state(catalogue.live(), set).filter(Notice.State::live).isPresent();
+  }
+
+  /** Returns whether the member on which the set is live has data below it that no copy gets. */
+  boolean isIncomplete(String set, Catalogue catalogue) {
+    return cluster.isReachable(catalogue.live())
+        && state(catalogue.live(), set).filter(Notice.State::incomplete).isPresent();
   }
 
   DatasetStatus status(String set) {
@@ -169,12 +176,36 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
                   + ": this host keeps what the live set may not have: "
                   + String.join(", ", facts.aside())));
     }
-    if (!facts.nested().isEmpty()) {
+    if (!facts.unreplicated().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_NESTED.with(
-              set + ": subvolumes within it are not copied, such as " + facts.nested().get(0)));
+              set
+                  + ": these subvolumes or mounts below it are not replicated: "
+                  + some(facts.unreplicated())));
+    }
+    Catalogue catalogue = cluster.catalogue(set);
+    if (catalogue != null && !catalogue.live().equals(cluster.self)) {
+      if (!facts.strays().isEmpty()) {
+        all.add(
+            WarningCatalogue.DATA_STRAY.with(
+                set
+                    + ": this standby has files of its own at "
+                    + some(facts.strays())
+                    + ". They are not replicated, and a failover will set them aside."));
+      }
+      if (!facts.obstacles().isEmpty()) {
+        all.add(
+            WarningCatalogue.DATA_FAILED.with(
+                set + " could not go live on this member: " + some(facts.obstacles())));
+      }
     }
     return all;
+  }
+
+  private static String some(List<String> all) {
+    int shown = Math.min(all.size(), MAX_NAMED);
+    return String.join(", ", all.subList(0, shown))
+        + (shown < all.size() ? " and " + (all.size() - shown) + " more" : "");
   }
 
   private static Warning warning(String set, Exception failure) {

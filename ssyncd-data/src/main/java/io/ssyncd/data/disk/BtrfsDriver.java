@@ -1,19 +1,24 @@
 package io.ssyncd.data.disk;
 
+import static io.ssyncd.data.disk.Subvolumes.isSubvolume;
+
 import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.Snapshot;
+import io.ssyncd.data.disk.Subvolumes.Subvolume;
 import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -21,8 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,17 +38,21 @@ import org.slf4j.LoggerFactory;
  * www@ssyncd-7-812           a generation
  * www@ssyncd-7-813.partial   an empty file: that one is not on the disk whole
  * www.down                   the live set, on its way there or back
+ * www.retired-4711           the former live set, see {@link RetiredSubvolume}
  * www.lost-7                 set aside; its earlier generations are www.lost-7@ssyncd-...
  * </pre>
  */
 final class BtrfsDriver implements DataDriver {
   private static final Logger log = LoggerFactory.getLogger(BtrfsDriver.class);
   private static final String PARTIAL = ".partial";
-  private static final Long SUBVOLUME_INODE = 256L;
 
+  private final Dataset set;
   private final Program btrfs;
+  private final Subvolumes subvolumes;
+  private final BtrfsAside aside;
+  private final RetiredSubvolume retired;
+  private final Path nfsExports;
   private final String prefix;
-  private final Aside aside;
   private final Path live;
   private final Path copies;
   private final Path down;
@@ -53,20 +60,28 @@ final class BtrfsDriver implements DataDriver {
   /** Snapshots do not change, and asking costs a process for each. */
   private final Map<GenerationName, Subvolume> shown = new HashMap<>();
 
-  /** The live set's transaction when it was last found equal to a generation. */
-  private Map<GenerationName, Long> equalAt = Map.of();
+  /** The latest snapshot of the live set that this driver took; null if there is none. */
+  private @Nullable Capture capture;
 
   /**
-   * @param number larger for each new one
-   * @param id that of its original, if it was received
-   * @param created and {@code changed}: in which transaction
+   * The result of {@link #snapshot}.
+   *
+   * @param equalTo the snapshot's base if it has no changes, else the snapshot itself
    */
-  private record Subvolume(long number, String id, long created, long changed) {}
+  private record Capture(GenerationName name, GenerationName equalTo, long transaction) {}
 
   BtrfsDriver(Dataset set, Program btrfs) {
+    this(set, btrfs, RetiredSubvolume.QUARANTINE, KernelUsers.NFS_EXPORTS);
+  }
+
+  BtrfsDriver(Dataset set, Program btrfs, Duration quarantine, Path nfsExports) {
+    this.set = set;
     this.btrfs = btrfs;
+    this.subvolumes = new Subvolumes(btrfs);
+    this.aside = new BtrfsAside(set, subvolumes);
+    this.retired = new RetiredSubvolume(set, subvolumes, aside, quarantine);
+    this.nfsExports = nfsExports;
     this.prefix = set.name() + "@";
-    this.aside = new Aside(set.name());
     this.live = Path.of(set.live());
     this.copies = Path.of(set.copies());
     this.down = copies.resolve(set.name() + ".down");
@@ -95,11 +110,34 @@ final class BtrfsDriver implements DataDriver {
           copies,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
+    deletePartial();
+    setAsideInherited(epoch);
+    retired.review(epoch);
+  }
+
+  /**
+   * Release 1.0.0 gave all snapshots of a once received subvolume the same id. They can be neither
+   * sent nor told apart, so no other member is known to have their data.
+   */
+  private void setAsideInherited(long epoch) throws IOException {
+    List<GenerationName> inherited =
+        snapshots().stream()
+            .map(Snapshot::name)
+            .filter(name -> Objects.requireNonNull(shown.get(name)).inherited())
+            .toList();
+    if (!inherited.isEmpty()) {
+      log.warn(
+          "The snapshots {} of {} share a received UUID. They are set aside.", inherited, live);
+      setAside(inherited, epoch);
+    }
+  }
+
+  private void deletePartial() throws IOException {
     for (String name : names()) {
       if (name.startsWith(prefix) && name.endsWith(PARTIAL)) {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL.length()));
         if (Files.exists(partial)) {
-          delete(partial);
+          subvolumes.delete(partial, DeletionProof.incomplete(partial.toString()));
         }
         Files.delete(copies.resolve(name));
       }
@@ -139,7 +177,8 @@ final class BtrfsDriver implements DataDriver {
                   ? " is no subvolume: make one with btrfs subvolume create"
                   : " does not exist on this member"));
     }
-    setAside(down, epoch);
+    capture = null;
+    aside.keep(down, epoch);
     rewind(null, epoch);
     return show(live).id();
   }
@@ -147,17 +186,32 @@ final class BtrfsDriver implements DataDriver {
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
     sync();
-    return show(writable()).changed() > equalAt.getOrDefault(since, -1L);
+    return capture == null
+        || !capture.equalTo().equals(since)
+        || show(writable()).changed() > capture.transaction();
   }
 
   @Override
   public long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
     shown.remove(name);
-    btrfs.run("subvolume", "snapshot", "-r", writable().toString(), path(name).toString());
+    capture = null;
+    if (show(writable()).hasReceivedUuid()) {
+      // A read-only snapshot would inherit that UUID, and a writable one does not.
+      createAtomically(
+          name,
+          () -> {
+            btrfs.run("subvolume", "snapshot", writable().toString(), path(name).toString());
+            subvolumes.makeReadOnly(path(name));
+          });
+    } else {
+      btrfs.run("subvolume", "snapshot", "-r", writable().toString(), path(name).toString());
+    }
     List<String> send = send(name, base);
     send.add(1, "--no-data");
     long bytes = btrfs.read(send, BtrfsStream::changedBytes);
-    equalAt = Map.of(bytes == 0 && base != null ? base : name, show(path(name)).created());
+    Subvolume taken = show(path(name));
+    shown.put(name, taken);
+    capture = new Capture(name, bytes == 0 && base != null ? base : name, taken.created());
     return bytes;
   }
 
@@ -173,34 +227,21 @@ final class BtrfsDriver implements DataDriver {
 
   @Override
   public void shelve(long epoch) throws IOException {
-    boolean sure = SubvolumeUsers.areVisible();
-    if (!sure) {
-      log.warn(
-          "{} is set aside, for somebody may still write into it: to tell that, the daemon needs"
-              + " CAP_SYS_PTRACE",
-          live);
-    }
-    if (sure && nested(down).isEmpty()) {
-      delete(down);
-    } else {
-      setAside(down, epoch);
-    }
+    retired.retire(down, capture == null ? 0 : capture.transaction(), nfsExports, epoch);
+    capture = null;
   }
 
   @Override
   public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
     List<GenerationName> all = snapshots().stream().map(Snapshot::name).toList();
-    String lost = aside.lost(epoch, names());
-    for (int i = to == null ? 0 : all.indexOf(to) + 1; i < all.size(); i++) {
-      GenerationName name = all.get(i);
-      move(path(name), copies.resolve(i == all.size() - 1 ? lost : lost + "@" + name.snapshot()));
-    }
+    setAside(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
   }
 
   @Override
   public String prepare(GenerationName newest, long epoch) throws IOException {
     clearLivePlace(epoch); // if that fails, then before the log has spoken
-    setAside(down, epoch);
+    aside.keep(down, epoch);
+    capture = null;
     btrfs.run("subvolume", "snapshot", path(newest).toString(), down.toString());
     return show(down).id();
   }
@@ -246,74 +287,107 @@ final class BtrfsDriver implements DataDriver {
     if (base.equals(part.id())) {
       return;
     }
-    setAside(path(name), epoch); // of an earlier cluster
+    aside.keep(path(name), epoch); // of an earlier cluster
     shown.remove(name);
     try {
-      receive(name, from, base, epoch);
+      receive(name, from, base);
     } catch (DataException e) {
       if (base.isEmpty() || DataException.reasonOf(e) != DataException.Reason.BASE_DIFFERS) {
         throw e;
       }
       // Debian 12's btrfs-progs do not find the source of a reflink on the way back.
       log.warn("a full copy in place of the difference: {}", e.getMessage());
-      receive(name, from, "", epoch);
+      receive(name, from, "");
     }
   }
 
-  /** Its received uuid is no proof: that reaches the disk before its data does. */
-  private void receive(GenerationName name, Offer from, String base, long epoch)
-      throws IOException {
-    Path partial = Files.createFile(Path.of(path(name) + PARTIAL));
+  private void receive(GenerationName name, Offer from, String base) throws IOException {
+    createAtomically(
+        name,
+        () ->
+            btrfs.feed(
+                List.of("receive", "-q", copies.toString()),
+                to -> from.send(new Offer.Request("", base, ""), to)));
+  }
+
+  private interface Creation {
+    void run() throws IOException;
+  }
+
+  /** A received UUID does not prove completeness, because it reaches the disk before the data. */
+  private void createAtomically(GenerationName name, Creation creation) throws IOException {
+    if (Files.exists(path(name), LinkOption.NOFOLLOW_LINKS)) { // The marker would condemn it.
+      throw new FileAlreadyExistsException(path(name).toString());
+    }
+    Path marker = Files.createFile(Path.of(path(name) + PARTIAL));
     try {
-      btrfs.feed(
-          List.of("receive", "-q", copies.toString()),
-          to -> from.send(new Offer.Request("", base, ""), to));
+      creation.run();
       sync();
-      Files.delete(partial);
+      Files.delete(marker);
       sync();
     } finally {
-      recover(epoch);
+      deletePartial();
     }
   }
 
   @Override
   public void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException {
+    List<Snapshot> held = snapshots();
     for (GenerationName name : gone) {
-      delete(path(name));
+      DeletionProof proof =
+          capture != null && capture.name().equals(name) && !capture.equalTo().equals(name)
+              ? DeletionProof.duplicate(name.snapshot(), !Files.exists(path(capture.equalTo())))
+              : DeletionProof.superseded(name, held);
+      if (proof.holds()) {
+        subvolumes.delete(path(name), proof);
+      } else {
+        aside.keep(path(name), proof, name.epoch());
+      }
     }
   }
 
   @Override
   public Facts facts() throws IOException {
     File disk = copies.toFile();
+    boolean isLive = isSubvolume(live);
+    boolean stray = !isLive && Files.exists(live, LinkOption.NOFOLLOW_LINKS) && !isEmptyDirectory();
     return new Facts(
         disk.getUsableSpace(),
         disk.getTotalSpace(),
-        names().stream()
-            .map(name -> name.split("@", -1)[0])
-            .filter(aside::matches)
-            .distinct()
-            .toList(),
-        isSubvolume(live) ? nested(live) : List.of(),
-        false);
+        aside.names(),
+        isLive ? unreplicated() : List.of(),
+        false,
+        stray ? List.of(live.toString()) : List.of(),
+        obstacles());
+  }
+
+  private List<String> unreplicated() throws IOException {
+    String directory = Mounts.real(live).toString();
+    List<String> all = new ArrayList<>(Mounts.within(live));
+    for (String nested : subvolumes.nested(live)) {
+      all.add(directory + "/" + nested);
+    }
+    all.removeIf(path -> set.isKnownUnreplicated(directory, path));
+    return all;
+  }
+
+  private List<String> obstacles() throws IOException {
+    Path above = Objects.requireNonNull(live.getParent());
+    if (!Files.isWritable(above)) {
+      return List.of(above + " is missing, read-only or immutable");
+    }
+    if (Mounts.within(live).contains(Mounts.real(live).toString())) {
+      return List.of(live + " is a mount point, which cannot be moved");
+    }
+    if (Files.exists(live) && !Files.isSymbolicLink(live) && !Files.isWritable(live)) {
+      return List.of(live + " is read-only or immutable");
+    }
+    return List.of();
   }
 
   @Override
   public List<String> drop(String name, boolean dryRun) throws IOException {
-    List<Path> all =
-        names().stream()
-            .filter(each -> each.equals(name) || each.startsWith(name + "@"))
-            .map(copies::resolve)
-            .toList();
-    for (Path each : all) {
-      if (!isSubvolume(each) || !nested(each).isEmpty()) {
-        throw DataException.refused(each + " is no subvolume, or holds others: remove it by hand");
-      }
-      if (!dryRun) {
-        delete(each);
-      }
-    }
-    return all.stream().map(Path::toString).toList();
+    return aside.drop(name, dryRun);
   }
 
   private Path writable() {
@@ -325,9 +399,7 @@ final class BtrfsDriver implements DataDriver {
   }
 
   private List<String> names() throws IOException {
-    try (Stream<Path> all = Files.list(copies)) {
-      return all.map(each -> each.getFileName().toString()).sorted().toList();
-    }
+    return BtrfsAside.entries(copies);
   }
 
   private List<String> send(GenerationName name, @Nullable GenerationName base) {
@@ -339,56 +411,32 @@ final class BtrfsDriver implements DataDriver {
   }
 
   private Subvolume show(Path subvolume) throws IOException {
-    Map<String, String> fields = new HashMap<>();
-    for (String line : btrfs.run("subvolume", "show", subvolume.toString())) {
-      String[] field = line.split(":", 2);
-      fields.putIfAbsent(field[0].strip(), field[field.length - 1].strip());
-    }
-    UnaryOperator<String> field = name -> Objects.requireNonNull(fields.get(name), name);
-    String received = field.apply("Received UUID");
-    return new Subvolume(
-        Long.parseLong(field.apply("Subvolume ID")),
-        received.equals("-") ? field.apply("UUID") : received,
-        Long.parseLong(field.apply("Gen at creation")),
-        Long.parseLong(field.apply("Generation")));
+    return subvolumes.show(subvolume);
   }
 
-  private List<String> nested(Path subvolume) throws IOException {
-    return btrfs.run("subvolume", "list", "-o", subvolume.toString()).stream()
-        .map(line -> line.replaceFirst(".*? path ", ""))
-        .toList();
-  }
-
-  /** Packages make empty directories; these cannot be moved into another subvolume. */
+  /** Packages create empty directories, which are not worth a warning. */
   private void clearLivePlace(long epoch) throws IOException {
-    String[] content =
-        Files.isSymbolicLink(live) || isSubvolume(live) ? null : live.toFile().list();
-    if (content != null && content.length == 0) {
+    if (isEmptyDirectory()) {
       Files.delete(live);
     }
-    setAside(live, epoch);
+    aside.keep(live, epoch);
   }
 
-  private void setAside(Path what, long epoch) throws IOException {
-    if (Files.exists(what, LinkOption.NOFOLLOW_LINKS)) {
-      move(what, copies.resolve(aside.lost(epoch, names())));
-    }
+  private boolean isEmptyDirectory() throws IOException {
+    String[] content =
+        Files.isSymbolicLink(live) || isSubvolume(live) ? null : live.toFile().list();
+    return content != null && content.length == 0;
   }
 
-  private void delete(Path subvolume) throws IOException {
-    btrfs.run("subvolume", "delete", subvolume.toString());
+  private void setAside(List<GenerationName> names, long epoch) throws IOException {
+    aside.keepSnapshots(names.stream().map(name -> Map.entry(name, path(name))).toList(), epoch);
   }
 
   private void sync() throws IOException {
-    btrfs.run("filesystem", "sync", copies.toString());
+    subvolumes.sync(copies);
   }
 
   private static void move(Path from, Path to) throws IOException {
     Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
-  }
-
-  private static boolean isSubvolume(Path path) throws IOException {
-    return Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)
-        && SUBVOLUME_INODE.equals(Files.getAttribute(path, "unix:ino"));
   }
 }

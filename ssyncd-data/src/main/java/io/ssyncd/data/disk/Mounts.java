@@ -4,11 +4,17 @@ import io.ssyncd.data.DataException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Comparator;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** The mounts of this process. Nothing can be renamed from one into another. */
 final class Mounts {
+  private static final Pattern OCTAL = Pattern.compile("\\\\([0-3][0-7]{2})");
+
   private Mounts() {}
 
   /** The mount point that a directory is in. */
@@ -19,10 +25,45 @@ final class Mounts {
     String real = directory.toRealPath() + "/";
     return list("self")
         .lines()
-        .map(line -> line.split(" ", -1)[4].translateEscapes() + "/")
+        .map(line -> mountPoint(line) + "/")
         .filter(real::startsWith)
         .max(Comparator.comparingInt(String::length))
         .orElse("/");
+  }
+
+  /** Returns the mount points at and below a path, which need not exist. A link is not followed. */
+  static List<String> within(Path path) throws IOException {
+    String top = real(path) + "/";
+    return list("self")
+        .lines()
+        .map(Mounts::mountPoint)
+        .filter(point -> (point + "/").startsWith(top))
+        .distinct()
+        .toList();
+  }
+
+  /** Returns the path as mount tables spell it, with the links in its parent resolved. */
+  static Path real(Path path) throws IOException {
+    Path parent = path.getParent();
+    try {
+      return parent == null ? path : parent.toRealPath().resolve(path.getFileName());
+    } catch (NoSuchFileException missingParent) {
+      return path;
+    }
+  }
+
+  /** Returns the mount point in a line of {@code /proc/PID/mountinfo}. */
+  static String mountPoint(String line) {
+    return unescape(line.split(" ", -1)[4]);
+  }
+
+  /** Decodes the octal escapes of mount and export tables. */
+  static String unescape(String field) {
+    return OCTAL
+        .matcher(field)
+        .replaceAll(
+            code ->
+                Matcher.quoteReplacement(Character.toString(Integer.parseInt(code.group(1), 8))));
   }
 
   /** Whether the host would not see what this process mounts, as in systemd's sandbox. */

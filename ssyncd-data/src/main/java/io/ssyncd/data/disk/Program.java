@@ -2,15 +2,22 @@ package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.source.program.Kin;
+import io.ssyncd.source.program.ProgramFile;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +27,10 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs {@code zfs} or {@code btrfs}: with a list of arguments, never by a shell. Thread-safe. */
+/**
+ * Runs {@code zfs} or {@code btrfs} like a hook: without a shell, only if not every user can
+ * replace the program, and killed with its children. Thread-safe.
+ */
 class Program {
   private static final Logger log = LoggerFactory.getLogger(Program.class);
   private static final int MOST_OUTPUT = 128 << 20;
@@ -40,6 +50,9 @@ class Program {
                   Pattern.compile(
                       "has been modified|match incremental source|cannot find parent subvolume|find"
                           + " source subvol")));
+
+  /** The commands that can destroy data. Only {@link #destroy} runs them. */
+  private static final Pattern DESTRUCTIVE = Pattern.compile("subvolume delete .*", Pattern.DOTALL);
 
   final Listings listings = new Listings();
   private final List<String> command;
@@ -71,11 +84,30 @@ class Program {
     }
   }
 
-  /**
-   * The same, of a command that changes nothing. ZFS lets go of a dataset a moment after an unmount
-   * or a stream.
-   */
+  /** Runs a command that destroys data. Throws {@link Reason#REFUSED} unless the proof holds. */
+  void destroy(DeletionProof proof, String... arguments) throws IOException {
+    proof.require();
+    try {
+      retryWhileBusy(List.of(arguments));
+    } finally {
+      listings.forget();
+    }
+  }
+
+  /** Runs a command that changes nothing, and returns the lines that it printed. */
   List<String> look(List<String> arguments) throws IOException {
+    requireHarmless(arguments);
+    return retryWhileBusy(arguments);
+  }
+
+  private static void requireHarmless(List<String> arguments) {
+    if (DESTRUCTIVE.matcher(String.join(" ", arguments)).matches()) {
+      throw new IllegalArgumentException(arguments + " needs a DeletionProof");
+    }
+  }
+
+  /** ZFS releases a dataset a moment after an unmount or a stream. */
+  private List<String> retryWhileBusy(List<String> arguments) throws IOException {
     for (int tries = 1; ; tries++) {
       try {
         return runOnce(arguments);
@@ -91,10 +123,9 @@ class Program {
   private List<String> runOnce(List<String> arguments) throws IOException {
     try (Run run = new Run(arguments)) {
       var unused =
-          run.process
-              .onExit()
+          run.closed
               .orTimeout(MOST_MINUTES, TimeUnit.MINUTES)
-              .exceptionally(late -> run.process.destroyForcibly());
+              .exceptionallyAsync(late -> run.kin.kill(run.process));
       run.process.getOutputStream().close();
       byte[] output = run.process.getInputStream().readNBytes(MOST_OUTPUT);
       if (output.length == MOST_OUTPUT) {
@@ -130,6 +161,7 @@ class Program {
 
   /** Its input ends only if the writer succeeds; else it is killed, and sees no end of a stream. */
   void feed(List<String> arguments, Writer writer) throws IOException {
+    requireHarmless(arguments);
     try (Run run = new Run(arguments)) {
       try {
         writer.write(run.process.getOutputStream());
@@ -146,24 +178,44 @@ class Program {
     }
   }
 
-  Process start(List<String> arguments) throws IOException {
-    ProcessBuilder builder =
-        new ProcessBuilder(Stream.concat(command.stream(), arguments.stream()).toList());
-    builder.directory(new File("/")).environment().put("LC_ALL", "C");
-    // The variables of sd_notify(3) are meant for the daemon only.
-    builder.environment().keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
-    return builder.start();
+  Process start(List<String> arguments, Kin kin) throws IOException {
+    List<String> words = new ArrayList<>(command);
+    words.set(0, trustedPath(command.get(0)));
+    words.addAll(arguments);
+    ProcessBuilder builder = new ProcessBuilder(words).directory(new File("/"));
+    builder.environment().put("LC_ALL", "C");
+    return kin.mark(builder).start();
+  }
+
+  /** Finds a program in the PATH, and refuses it if a hook with these permissions is refused. */
+  private static String trustedPath(String program) throws DataException {
+    String search = Objects.requireNonNullElse(System.getenv("PATH"), "/usr/sbin:/usr/bin");
+    Path file =
+        Stream.of(search.split(":", -1))
+            .map(directory -> Path.of(directory).resolve(program))
+            .filter(each -> each.isAbsolute() && Files.isRegularFile(each))
+            .filter(Files::isExecutable)
+            .findFirst()
+            .orElseThrow(
+                () -> new DataException(Reason.FAILED, program + " is not in the PATH " + search));
+    Optional<String> objection = ProgramFile.objection(file);
+    if (objection.isPresent()) {
+      throw new DataException(Reason.FAILED, objection.get());
+    }
+    return file.toString();
   }
 
   private final class Run implements AutoCloseable {
     private final List<String> arguments;
+    private final Kin kin = new Kin();
     private final Process process;
+    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private final CompletableFuture<String> complaint = new CompletableFuture<>();
 
     Run(List<String> arguments) throws IOException {
       this.arguments = arguments;
       log.debug("{}", this);
-      this.process = start(arguments);
+      this.process = start(arguments, kin);
       Thread thread = new Thread(this::listen, "data-stderr");
       thread.setDaemon(true);
       thread.start();
@@ -207,9 +259,14 @@ class Program {
 
     @Override
     public void close() throws IOException {
-      process.destroyForcibly();
-      if (!endsWithin(Duration.ofSeconds(10))) {
-        log.warn("{} was killed, and lives on", this);
+      closed.complete(true);
+      if (!process.isAlive() && process.exitValue() == 0) {
+        process.destroyForcibly(); // This only closes the pipes.
+        return;
+      }
+      boolean childrenEnded = kin.kill(process);
+      if (!endsWithin(Duration.ofSeconds(10)) || !childrenEnded) {
+        log.warn("{} was killed, but it or one of its children is still running", this);
       }
     }
 

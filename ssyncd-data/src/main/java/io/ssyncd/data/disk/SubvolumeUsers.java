@@ -6,23 +6,38 @@ import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who could still write into a subvolume after it was moved: btrfs itself lets it be deleted under
- * them. Each subvolume has a device number of its own, in whatever namespace it is seen.
+ * Finds the processes, mounts and devices that could still write to a subvolume after it was moved.
+ * Each subvolume has a device number of its own, in whatever namespace it is seen.
  */
 final class SubvolumeUsers {
   private static final Logger log = LoggerFactory.getLogger(SubvolumeUsers.class);
 
   private static final int CAP_SYS_PTRACE = 19;
 
-  private SubvolumeUsers() {}
+  private final Object device;
+  private final long number;
+  private final List<KernelUsers.User> loopDevices;
+
+  /** The mount tables that were searched. All processes of a namespace share one. */
+  private final Set<String> searched = new HashSet<>();
+
+  private SubvolumeUsers(Path subvolume, long number) throws IOException {
+    this.device = Files.getAttribute(subvolume, "unix:dev");
+    this.number = number;
+    this.loopDevices = KernelUsers.loopDevices();
+  }
 
   /** Whether this process may look at those of others; if not, all would seem to use nothing. */
   static boolean areVisible() throws IOException {
@@ -32,49 +47,64 @@ final class SubvolumeUsers {
         .anyMatch(effective -> effective.testBit(CAP_SYS_PTRACE));
   }
 
-  /** Throws {@link DataException.Reason#BUSY} if a process has it open, mapped or mounted. */
+  /** Throws {@link DataException.Reason#BUSY} if {@link #find} finds a user. */
   static void requireNone(Path subvolume, long number) throws IOException {
-    Object device = Files.getAttribute(subvolume, "unix:dev");
-    for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
-      if (held(Path.of("/proc/" + process.pid()), number).stream()
-          .anyMatch(file -> isOn(device, file))) {
-        throw new DataException(
-            DataException.Reason.BUSY,
-            subvolume
-                + " is in use by process "
-                + process.pid()
-                + process.info().command().map(name -> " (" + name + ")").orElse(""));
-      }
+    Optional<String> user = find(subvolume, number);
+    if (user.isPresent()) {
+      throw new DataException(DataException.Reason.BUSY, subvolume + " is in use by " + user.get());
     }
   }
 
-  private static List<Path> held(Path process, long number) {
-    List<Path> held = new ArrayList<>(List.of(process.resolve("cwd")));
+  /** Returns the description of any user of the subvolume with this id. */
+  static Optional<String> find(Path subvolume, long number) throws IOException {
+    List<String> mounts = Mounts.within(subvolume);
+    if (!mounts.isEmpty()) {
+      return Optional.of("the mount at " + mounts.get(0));
+    }
+    SubvolumeUsers users = new SubvolumeUsers(subvolume, number);
+    return ProcessHandle.allProcesses().flatMap(each -> users.of(each).stream()).findFirst();
+  }
+
+  private Optional<String> of(ProcessHandle handle) {
+    Path process = Path.of("/proc/" + handle.pid());
+    List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
+    String mounts = "";
     try (Stream<Path> open = Files.list(process.resolve("fd"))) {
-      open.forEach(held::add);
+      open.forEach(files::add);
       for (String line : Files.readAllLines(process.resolve("maps"), StandardCharsets.ISO_8859_1)) {
         if (line.contains(" rw-s ")) {
-          held.add(process.resolve("map_files").resolve(line.substring(0, line.indexOf(' '))));
+          files.add(process.resolve("map_files").resolve(line.substring(0, line.indexOf(' '))));
         }
       }
-      String mounts =
-          new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
-      mounts
-          .lines()
-          .filter(line -> line.contains(",subvolid=" + number + ","))
-          .forEach(
-              line ->
-                  held.add(process.resolve("root" + line.split(" ", -1)[4].translateEscapes())));
+      mounts = new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
     } catch (IOException | UncheckedIOException e) {
       log.trace("{} has ended, or a security module hides it", process, e);
     }
-    return held;
+    String root = process + "/root";
+    boolean mounted =
+        mounts
+            .lines()
+            .filter(line -> line.contains(",subvolid=" + number + ","))
+            .anyMatch(line -> isInSubvolume(root + Mounts.mountPoint(line)));
+    if (mounted || files.stream().map(Path::toString).anyMatch(this::isInSubvolume)) {
+      String command = handle.info().command().map(name -> " (" + name + ")").orElse("");
+      return Optional.of("process " + handle.pid() + command);
+    }
+    if (!searched.add(mounts)) {
+      return Optional.empty();
+    }
+    // The overlay of a container names a directory of the host.
+    return Stream.concat(loopDevices.stream(), KernelUsers.overlays(mounts).stream())
+        .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
+        .map(KernelUsers.User::name)
+        .findFirst();
   }
 
-  private static boolean isOn(Object device, Path file) {
+  private boolean isInSubvolume(String file) {
     try {
-      return device.equals(Files.getAttribute(file, "unix:dev"));
-    } catch (IOException closedMeanwhile) {
+      return device.equals(Files.getAttribute(Path.of(file), "unix:dev"));
+    } catch (IOException | InvalidPathException e) {
+      log.trace("{} was closed, or is not in this namespace", file, e);
       return false;
     }
   }

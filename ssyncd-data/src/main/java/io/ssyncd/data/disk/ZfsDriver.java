@@ -272,7 +272,14 @@ final class ZfsDriver implements DataDriver {
         aside.add(name);
       }
     }
-    return new Facts(free, free + Long.parseLong(space.get(1)), aside, List.of(), pool.isOpenZfs());
+    return new Facts(
+        free,
+        free + Long.parseLong(space.get(1)),
+        aside,
+        List.of(),
+        pool.isOpenZfs(),
+        List.of(),
+        List.of());
   }
 
   @Override

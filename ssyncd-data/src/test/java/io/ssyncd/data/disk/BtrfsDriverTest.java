@@ -7,11 +7,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.DataDriver;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Snapshot;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class BtrfsDriverTest extends DriverContract {
   BtrfsDriverTest() {
@@ -27,13 +34,22 @@ class BtrfsDriverTest extends DriverContract {
   void nestedSubvolumesAreNamedAndNeverDestroyed() throws IOException {
     a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).ok();
     a.write("nested/text", "in no snapshot");
-    assertThat(a.driver.facts().nested()).containsExactly(a.set.name() + "/nested");
+    assertThat(a.driver.facts().unreplicated())
+        .singleElement()
+        .asString()
+        .endsWith("/" + a.set.name() + "/nested");
 
     a.driver.takeDown(EPOCH);
     a.snapshot(2);
     a.driver.shelve(EPOCH);
 
     assertThat(a.inCopies(a.set.name() + ".lost-7", "nested/text")).hasContent("in no snapshot");
+    Path lost = a.inCopies(a.set.name() + ".lost-7", "");
+    assertThat(a.driver.drop(a.set.name() + ".lost-7", true))
+        .containsExactly(lost + "/nested", lost.toString());
+    assertThat(lost.resolve("nested/text")).exists();
+    a.driver.drop(a.set.name() + ".lost-7", false);
+    assertThat(lost).doesNotExist();
   }
 
   @Test
@@ -50,6 +66,7 @@ class BtrfsDriverTest extends DriverContract {
       DataDriver driver =
           Drivers.open(new Dataset(words[0], Dataset.FileSystem.BTRFS, words[1], words[2]));
       driver.takeDown(EPOCH);
+      driver.snapshot(generation(2), generation(1));
       driver.shelve(EPOCH);
     }
   }
@@ -100,5 +117,188 @@ class BtrfsDriverTest extends DriverContract {
 
     a.goLive(2);
     assertThat(a.file("clone")).hasContent("x".repeat(LARGE));
+  }
+
+  @Test
+  void deletesTheFormerLiveSubvolumeAfterItsQuarantine() throws IOException {
+    a.write("text", "two");
+    a.stepDown(2);
+    a.driver.recover(EPOCH);
+    assertThat(entries(a)).hasSize(3).anyMatch(name -> name.startsWith(".retired-"));
+
+    a.endQuarantine();
+
+    assertThat(entries(a)).containsExactly("@ssyncd-7-1", "@ssyncd-7-2");
+  }
+
+  @Test
+  void keepsAWriteBetweenTheLastSnapshotAndTheStepDown() throws IOException {
+    a.driver.takeDown(EPOCH);
+    a.snapshot(2);
+    Files.writeString(a.inCopies(a.set.name() + ".down", "text"), "too late");
+    a.driver.shelve(EPOCH);
+
+    a.endQuarantine();
+
+    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).hasContent("too late");
+  }
+
+  /** The write comes after the search for users, as if no search could find the writer. */
+  @Test
+  void keepsWhatAnUndetectedWriterWritesAndRefusesNewFiles() throws IOException {
+    a.beforeCommand =
+        command -> {
+          if (command.get(0).equals("property")) {
+            Files.writeString(Path.of(command.get(4), "text"), "undetected");
+          }
+        };
+    a.stepDown(2);
+
+    a.driver.recover(EPOCH);
+
+    Path lost = a.inCopies(a.set.name() + ".lost-7", "");
+    assertThat(lost.resolve("text")).hasContent("undetected");
+    assertThatThrownBy(() -> Files.createFile(lost.resolve("new")))
+        .hasMessageContaining("Read-only file system");
+  }
+
+  @Test
+  void aLoopDeviceKeepsTheSetInUse() throws IOException {
+    a.sh("truncate -s 8M $1/image; mkfs.ext4 -q $1/image; mount --mkdir -o loop $1/image loop");
+    try {
+      assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("the loop device");
+      assertThat(a.file("image")).exists();
+    } finally {
+      a.sh("umount loop");
+    }
+    a.stepDown(2);
+    assertThat(a.file("image")).doesNotExist();
+  }
+
+  @Test
+  void anOverlayKeepsTheSetInUse() throws IOException {
+    a.sh(
+        "mkdir \"$1/up per\" $1/work lower merged; mount -t overlay none merged"
+            + " -o \"lowerdir=$PWD/lower,upperdir=$PWD/$1/up per,workdir=$PWD/$1/work\"");
+    try {
+      assertThatThrownBy(() -> a.driver.takeDown(EPOCH)).hasMessageContaining("the overlay at");
+    } finally {
+      a.sh("umount merged");
+    }
+    a.stepDown(2);
+    assertThat(a.driver.facts().aside()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'',true", "/..,true", "/my\\040share,true", "-other,false"})
+  void anNfsExportKeepsTheFormerLiveSubvolume(String suffix, boolean kept) throws IOException {
+    Path export = Path.of(a.set.live() + suffix).normalize();
+    Files.writeString(a.nfsExports(), export + "\t10.0.0.0/8(rw,sync,no_subtree_check)\n");
+
+    a.stepDown(2);
+    a.endQuarantine();
+
+    assertThat(a.driver.facts().aside()).hasSize(kept ? 1 : 0);
+  }
+
+  /** btrfs-progs before 5.14.2 left the received UUID when they made a subvolume writable. */
+  private void makeLiveSetAReceivedSubvolume() {
+    a.sh(
+        "btrfs subvolume delete $1; btrfs send -q copies/$1@ssyncd-7-1 | btrfs receive -q .;"
+            + " mv $1@ssyncd-7-1 $1;"
+            + " perl -e 'open(my $d, \"<\", shift) or die; my $flags = pack(\"Q\", 0);"
+            + " ioctl($d, 0x4008941a, $flags) or die $!' $1");
+  }
+
+  @Test
+  void replicatesASubvolumeThatWasOnceReceived() throws IOException {
+    makeLiveSetAReceivedSubvolume();
+    a.write("text", "two");
+    Snapshot second = a.snapshot(2);
+    b.pull(a, 2);
+    a.write("text", "three");
+    Snapshot third = a.snapshot(3);
+    b.pull(a, 3);
+
+    assertThat(b.pulled).hasValueLessThan(LARGE / 10);
+    assertThat(b.driver.snapshots()).containsExactly(first, second, third);
+    assertThat(b.driver.snapshots()).extracting(Snapshot::id).doesNotHaveDuplicates();
+    b.goLive(3);
+    assertThat(b.file("text")).hasContent("three");
+    a.stepDown(4);
+    a.endQuarantine();
+    assertThat(a.driver.facts().aside()).isEmpty();
+  }
+
+  @Test
+  void setsAsideSnapshotsWithAnInheritedReceivedUuid() throws IOException {
+    makeLiveSetAReceivedSubvolume();
+    a.write("text", "only in a snapshot of release 1.0.0");
+    a.sh("btrfs subvolume snapshot -r $1 copies/$1@ssyncd-7-2");
+
+    a.driver.recover(EPOCH);
+    b.driver.recover(EPOCH);
+
+    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).content().startsWith("only in");
+    assertThat(b.driver.snapshots()).containsExactly(first);
+  }
+
+  @Test
+  void setsAsideInsteadOfPruningWhatNoLaterGenerationSupersedes() throws IOException {
+    a.write("text", "never a generation");
+    GenerationName uncommitted = new GenerationName(0, 2);
+    a.driver.snapshot(uncommitted, generation(1));
+    a.snapshot(3);
+
+    a.driver.prune(Set.of(generation(1), uncommitted, generation(3)), Set.of());
+
+    assertThat(entries(a)).containsExactly(".lost-0", ".lost-7");
+  }
+
+  @Test
+  void preservesAStandbysDirectoryThatCannotBeMovedIntoCopies() throws IOException {
+    b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
+    Path copies = Path.of(b.set.live()).resolveSibling("own" + b.set.name());
+    b.useCopies(copies);
+    b.pull(a, 1);
+    assertThat(b.driver.facts().strays()).containsExactly(b.set.live());
+
+    b.goLive(1);
+
+    String name = b.set.name() + ".lost-7";
+    assertThat(b.file("text")).hasContent("one");
+    assertThat(b.driver.facts().strays()).isEmpty();
+    assertThat(b.driver.facts().aside()).containsExactly(name);
+    assertThat(copies.resolve(name).resolve("deep/index.html")).hasContent("default");
+    Path beside = copies.resolveSibling("." + name);
+    assertThat(b.driver.drop(name, false)).containsExactly(beside.toString(), copies + "/" + name);
+    assertThat(beside).doesNotExist();
+    assertThat(b.driver.facts().aside()).isEmpty();
+  }
+
+  @Test
+  void dropDoesNotFollowALinkThatWasAtTheLivePath() throws IOException {
+    b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
+    b.goLive(1);
+
+    b.driver.drop(b.set.name() + ".lost-7", false);
+
+    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(Path.of(b.set.live() + "-target", "text")).hasContent("kept");
+  }
+
+  @Test
+  void reportsAnImmutableDirectoryAtTheLivePath() throws IOException {
+    assertThat(b.driver.facts().obstacles()).isEmpty();
+    b.sh("mkdir $1; chattr +i $1");
+    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains("immutable");
+  }
+
+  /** Returns this set's entries in {@code copies}, without the set's name. */
+  private static List<String> entries(TestDisk disk) throws IOException {
+    return BtrfsAside.entries(Path.of(disk.set.copies())).stream()
+        .filter(name -> name.matches(disk.set.name() + "[.@].*"))
+        .map(name -> name.substring(disk.set.name().length()))
+        .toList();
   }
 }

@@ -7,12 +7,14 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.Snapshot;
+import io.ssyncd.source.program.Kin;
 import io.ssyncd.testkit.DataHost;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -31,9 +33,10 @@ final class TestDisk {
       Pattern.compile("(get|list|send|subvolume (show|list)) .*");
 
   final DataHost host;
-  final Dataset set;
+  Dataset set;
   final AtomicLong pulled = new AtomicLong();
   DataDriver driver;
+  private Duration quarantine = RetiredSubvolume.QUARANTINE;
   private final Set<List<String>> survived = new HashSet<>();
   private boolean mortal;
   private boolean dead;
@@ -59,6 +62,17 @@ final class TestDisk {
     driver.recover(EPOCH);
   }
 
+  interface Observer {
+    void see(List<String> command) throws IOException;
+  }
+
+  Observer beforeCommand = command -> {};
+
+  void useCopies(Path copies) {
+    set = new Dataset(set.name(), set.fileSystem(), set.live(), copies.toString());
+    driver = open();
+  }
+
   /** All that its drivers have run. */
   final List<List<String>> commands = new CopyOnWriteArrayList<>();
 
@@ -75,19 +89,45 @@ final class TestDisk {
         new Program(
             Stream.concat(host.before().stream(), Stream.of(isZfs() ? "zfs" : "btrfs")).toList()) {
           @Override
-          synchronized Process start(List<String> arguments) throws IOException {
+          synchronized Process start(List<String> arguments, Kin kin) throws IOException {
             if (dead) {
               throw new Killed();
             }
             commands.add(arguments);
+            beforeCommand.see(arguments);
             dead =
                 mortal
                     && !LOOKING.matcher(String.join(" ", arguments)).matches()
                     && survived.add(arguments);
-            return super.start(arguments);
+            return super.start(arguments, kin);
           }
         };
-    return isZfs() ? new ZfsDriver(set, program) : new BtrfsDriver(set, program);
+    return isZfs()
+        ? new ZfsDriver(set, program)
+        : new BtrfsDriver(set, program, quarantine, nfsExports());
+  }
+
+  Path nfsExports() {
+    return host.mount().resolveSibling(set.name() + ".etab");
+  }
+
+  /** Restarts the driver as if the quarantine of a retired subvolume had passed. */
+  void endQuarantine() throws IOException {
+    quarantine = Duration.ZERO;
+    driver = open();
+    driver.recover(EPOCH);
+  }
+
+  /** Gives up the live set as a leader does. */
+  void stepDown(int lastGeneration) throws IOException {
+    driver.takeDown(EPOCH);
+    snapshot(lastGeneration);
+    driver.shelve(EPOCH);
+  }
+
+  /** Runs a shell script in the directory that contains the set, whose name is in {@code $1}. */
+  void sh(String script) {
+    host.run("sh", "-ec", "cd \"$0\"; " + script, host.mount().toString(), set.name()).ok();
   }
 
   /** Repeats a step, after a recovery, until it is no longer killed; returns how often it was. */

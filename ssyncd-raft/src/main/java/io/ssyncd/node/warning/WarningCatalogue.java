@@ -961,8 +961,10 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A dataset is still in use on the former leader",
       "Stop the program that uses it, ideally in hooks.draining.",
-      "This member is no longer the leader, but a program still uses the set. The daemon retries.",
-      "Stop the program, which `fuser -vm` identifies. Let the `draining` [hook](failover.md#hooks)"
+      "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
+          + " still uses the set. The daemon retries.",
+      "Stop or unmount the user that the message names; on ZFS, `fuser -vm` finds it. Let the"
+          + " `draining` [hook](failover.md#hooks)"
           + " do so in future."),
   DATA_FAILED(
       Topic.DATASETS,
@@ -985,10 +987,22 @@ public enum WarningCatalogue {
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Nested subvolumes are not replicated",
-      "Convert them to directories, or move them into sets of their own.",
-      "A btrfs set contains subvolumes, which are not replicated.",
-      "Convert them to plain directories, or move them into sets of their own."),
+      "Part of a dataset's directory is not replicated",
+      "Make them plain directories or sets of their own, or list them in the set's unreplicated.",
+      "A nested btrfs subvolume or another file system lies below the live set. No copy has its"
+          + " contents, so the standbys are not ready.",
+      "Convert it to a plain directory, or move it into a set of its own. If its contents need no"
+          + " copy, list it in `data.sets.NAME.unreplicated`."),
+  DATA_STRAY(
+      Topic.DATASETS,
+      Severity.NOTICE,
+      Privacy.PRIVATE,
+      "A standby has files at a dataset's live path",
+      "Copy what you need into the live set, and delete the files on this standby.",
+      "This standby has files at the path where the set would go live. They are not replicated,"
+          + " and a failover sets them aside.",
+      "Copy what you need into the live set, and delete the files on the standby. If they return,"
+          + " stop the program that writes them in the `follower` [hook](failover.md#hooks)."),
   DATA_DIFFER(
       Topic.DATASETS,
       Severity.DEGRADED,

@@ -51,7 +51,7 @@ final class BtrfsDisk extends Disk {
       case SEND -> "send -q *";
       case RECEIVE -> "receive *";
       case GO_LIVE -> "subvolume snapshot /*";
-      case STEP_DOWN -> "subvolume delete */www.down";
+      case STEP_DOWN -> "property set * ro true";
     };
   }
 }

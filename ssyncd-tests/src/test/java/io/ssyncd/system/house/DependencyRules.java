@@ -182,7 +182,8 @@ final class DependencyRules {
           NODE);
 
   @ArchTest
-  static final ArchRule datasetsOnDiskKnowNoCluster = ours("io.ssyncd.data.disk", "io.ssyncd.data");
+  static final ArchRule datasetsOnDiskKnowNoCluster =
+      ours("io.ssyncd.data.disk", "io.ssyncd.data", PROGRAM);
 
   @ArchTest
   static final ArchRule streamsKnowOnlyCertificates =

@@ -1,0 +1,72 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Offer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replaces an incremental transfer that keeps failing with a full one. Only failures of {@code zfs}
+ * or {@code btrfs} count, because a full copy does not help a broken connection or a full disk. Not
+ * thread-safe.
+ */
+final class FullCopyFallback {
+  /** The number of consecutive failures after which the next transfer is a full one. */
+  static final int MAX_FAILURES = 2;
+
+  private static final Logger log = LoggerFactory.getLogger(FullCopyFallback.class);
+
+  private final String set;
+  private int failures;
+
+  /** Pulls a generation from an offer. */
+  interface Transfer {
+    void run(Offer offer) throws IOException;
+  }
+
+  FullCopyFallback(String set) {
+    this.set = set;
+  }
+
+  void pull(Offer offer, Transfer transfer) throws IOException {
+    boolean full = failures >= MAX_FAILURES;
+    if (full) {
+      log.warn("{}: {} transfers in a row have failed. Pulling a full copy.", set, failures);
+      failures = 0;
+    }
+    try {
+      transfer.run(full ? withoutBases(offer) : offer);
+      failures = 0;
+    } catch (DataException e) {
+      switch (DataException.reasonOf(e)) {
+        case FAILED, BASE_DIFFERS -> failures += full ? 0 : 1;
+        case REFUSED, FULL, BUSY -> log.debug("{}: a full copy would not help", set, e);
+      }
+      throw e;
+    }
+  }
+
+  private static Offer withoutBases(Offer offer) {
+    return new Offer() {
+      @Override
+      public List<Part> parts() {
+        return offer.parts().stream()
+            .map(part -> new Part(part.path(), part.id(), List.of(), part.properties()))
+            .toList();
+      }
+
+      @Override
+      public int streams() {
+        return offer.streams();
+      }
+
+      @Override
+      public void send(Request request, OutputStream to) throws IOException {
+        offer.send(request, to);
+      }
+    };
+  }
+}

@@ -1,0 +1,91 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Snapshot;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The rule for every delete, rollback, prune and replace: data is destroyed only if it is proven to
+ * exist elsewhere, is a superseded generation, or was named by {@code data drop}. The factory
+ * methods are the only accepted grounds, and {@link Program#destroy} is the only way to run a
+ * destructive command. A driver whose proof does not hold keeps the data and reports it.
+ */
+final class DeletionProof {
+  private final String subject;
+  private final List<String> doubts;
+
+  private DeletionProof(String subject, List<String> doubts) {
+    this.subject = subject;
+    this.doubts = doubts;
+  }
+
+  /** An operator named something that was set aside. */
+  static DeletionProof dropped(Aside aside, String name) {
+    return new DeletionProof(name, List.of()).unless(!aside.matches(name), "it was not set aside");
+  }
+
+  /**
+   * Retention gives up a generation from which a later one on this disk descends.
+   *
+   * @param held the snapshots of the set on this disk, oldest first
+   */
+  static DeletionProof superseded(GenerationName name, List<Snapshot> held) {
+    List<Snapshot> from = held.stream().dropWhile(each -> !each.name().equals(name)).toList();
+    boolean succeeded =
+        from.stream()
+            .map(Snapshot::name)
+            .anyMatch(later -> later.epoch() != 0 && later.number() > name.number());
+    boolean ambiguous =
+        !from.isEmpty()
+            && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
+    return new DeletionProof(name.snapshot(), List.of())
+        .unless(name.epoch() == 0, "it was never a generation")
+        .unless(!succeeded, "no later generation is on this disk")
+        .unless(ambiguous, "another snapshot has the same id");
+  }
+
+  /**
+   * The data equals a snapshot that stays on this disk.
+   *
+   * @param differs the result of comparing the two after the last possible write
+   */
+  static DeletionProof duplicate(String subject, boolean differs) {
+    return new DeletionProof(subject, List.of())
+        .unless(differs, "it has changed since its last snapshot");
+  }
+
+  /** A transfer or snapshot did not complete. The data was never live, and its source has it. */
+  static DeletionProof incomplete(String subject) {
+    return new DeletionProof(subject, List.of());
+  }
+
+  /** Adds a reason to keep the data if the condition is true. */
+  DeletionProof unless(boolean condition, String doubt) {
+    return condition ? unless(List.of(doubt)) : this;
+  }
+
+  /** Adds reasons to keep the data, such as writers or contents that the grounds do not cover. */
+  DeletionProof unless(List<String> more) {
+    return new DeletionProof(subject, Stream.concat(doubts.stream(), more.stream()).toList());
+  }
+
+  boolean holds() {
+    return doubts.isEmpty();
+  }
+
+  /** Throws {@link DataException.Reason#REFUSED} unless the proof holds. */
+  void require() throws DataException {
+    if (!holds()) {
+      throw DataException.refused(toString());
+    }
+  }
+
+  @Override
+  public String toString() {
+    return holds()
+        ? subject + " can be destroyed"
+        : subject + " is kept because " + String.join(", and ", doubts);
+  }
+}

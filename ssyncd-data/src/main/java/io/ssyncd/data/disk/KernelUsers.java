@@ -1,0 +1,89 @@
+package io.ssyncd.data.disk;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Finds the parts of the kernel that write to files without a process that has them open. */
+final class KernelUsers {
+  /** The exports that exportfs(8) has activated. The kernel itself only caches those in use. */
+  static final Path NFS_EXPORTS = Path.of("/var/lib/nfs/etab");
+
+  private static final Logger log = LoggerFactory.getLogger(KernelUsers.class);
+  private static final Path BLOCK_DEVICES = Path.of("/sys/block");
+  private static final Pattern UPPER_DIRECTORY = Pattern.compile(" - overlay .*,upperdir=(/[^,]*)");
+
+  /**
+   * A user and the file or directory that it writes.
+   *
+   * @param path absolute, in the mount namespace in which the user was set up
+   */
+  record User(String name, String path) {}
+
+  private KernelUsers() {}
+
+  static List<User> loopDevices() throws IOException {
+    List<User> users = new ArrayList<>();
+    if (!Files.isDirectory(BLOCK_DEVICES)) {
+      return users;
+    }
+    try (DirectoryStream<Path> devices = Files.newDirectoryStream(BLOCK_DEVICES, "loop*")) {
+      for (Path device : devices) {
+        try {
+          String file = new String(Files.readAllBytes(device.resolve("loop/backing_file")), UTF_8);
+          users.add(
+              new User("the loop device /dev/" + device.getFileName(), file.replaceAll("\n$", "")));
+        } catch (IOException e) {
+          log.trace("{} is not attached to a file", device, e);
+        }
+      }
+    }
+    return users;
+  }
+
+  /** Returns the overlays in the text of a {@code /proc/PID/mountinfo}. */
+  static List<User> overlays(String mountinfo) {
+    List<User> users = new ArrayList<>();
+    for (String line : mountinfo.lines().toList()) {
+      Matcher upper = UPPER_DIRECTORY.matcher(line);
+      if (upper.find()) {
+        users.add(
+            new User("the overlay at " + Mounts.mountPoint(line), Mounts.unescape(upper.group(1))));
+      }
+    }
+    return users;
+  }
+
+  /** Returns the exports of a table that contain the directory or lie within it. */
+  static List<String> nfsExports(Path table, Path directory) throws IOException {
+    String text;
+    try {
+      text = new String(Files.readAllBytes(table), UTF_8);
+    } catch (NoSuchFileException e) {
+      log.trace("This host has no NFS server", e);
+      return List.of();
+    }
+    List<String> spellings = List.of(directory + "/", Mounts.real(directory) + "/");
+    return text.lines()
+        .map(line -> Mounts.unescape(line.split("\\s", -1)[0]))
+        .filter(export -> export.startsWith("/"))
+        .filter(
+            export -> {
+              String root = export.endsWith("/") ? export : export + "/";
+              return spellings.stream()
+                  .anyMatch(own -> own.startsWith(root) || root.startsWith(own));
+            })
+        .distinct()
+        .toList();
+  }
+}

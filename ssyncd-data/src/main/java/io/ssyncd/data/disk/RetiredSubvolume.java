@@ -1,0 +1,104 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.Dataset;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Disposes of a subvolume that was live. btrfs deletes a subvolume under its writers, and no search
+ * finds every kind of writer. So the subvolume is first made read-only and kept as {@code
+ * www.retired-TRANSACTION}, where it shares all its data with its last snapshot. Files that were
+ * already open can still be written; the subvolume is then set aside instead of deleted.
+ */
+final class RetiredSubvolume {
+  /** Well above the 30 s for which Linux keeps dirty pages by default. */
+  static final Duration QUARANTINE = Duration.ofMinutes(10);
+
+  private final Subvolumes subvolumes;
+  private final BtrfsAside aside;
+  private final Duration quarantine;
+  private final Path live;
+  private final Path copies;
+  private final String prefix;
+  private final Pattern naming;
+
+  /** A restart of the daemon starts the quarantine again. */
+  private long retiredNanos = System.nanoTime();
+
+  RetiredSubvolume(Dataset set, Subvolumes subvolumes, BtrfsAside aside, Duration quarantine) {
+    this.subvolumes = subvolumes;
+    this.aside = aside;
+    this.quarantine = quarantine;
+    this.live = Path.of(set.live());
+    this.copies = Path.of(set.copies());
+    this.prefix = set.name() + ".retired-";
+    this.naming = Pattern.compile(Pattern.quote(prefix) + "(\\d{1,18})");
+  }
+
+  /**
+   * Starts the quarantine of a subvolume, and ends that of the previous one.
+   *
+   * @param captured the transaction of its last snapshot; 0 if that is not known
+   * @param exports the table of the kernel's NFS server
+   */
+  void retire(Path subvolume, long captured, Path exports, long epoch) throws IOException {
+    review(true, epoch);
+    DeletionProof proof =
+        DeletionProof.duplicate(live.toString(), captured == 0)
+            .unless(contentsAndWriters(subvolume))
+            .unless(
+                KernelUsers.nfsExports(exports, live).stream()
+                    .map(export -> "NFS clients of " + export + " may still write to it")
+                    .toList());
+    if (!proof.holds()) {
+      aside.keep(subvolume, proof, epoch);
+      return;
+    }
+    Path retired = copies.resolve(prefix + captured);
+    Files.move(subvolume, retired, StandardCopyOption.ATOMIC_MOVE);
+    retiredNanos = System.nanoTime();
+    subvolumes.makeReadOnly(retired);
+  }
+
+  /** Sets the subvolume aside if it has changed, or deletes it if its quarantine is over. */
+  void review(long epoch) throws IOException {
+    review(System.nanoTime() - retiredNanos >= quarantine.toNanos(), epoch);
+  }
+
+  private void review(boolean over, long epoch) throws IOException {
+    for (String name : BtrfsAside.entries(copies)) {
+      Matcher captured = naming.matcher(name);
+      if (captured.matches()) {
+        Path retired = copies.resolve(name);
+        List<String> doubts = over ? contentsAndWriters(retired) : List.of();
+        subvolumes.sync(copies);
+        boolean changed = subvolumes.show(retired).changed() > Long.parseLong(captured.group(1));
+        DeletionProof proof = DeletionProof.duplicate("The former " + live, changed).unless(doubts);
+        if (!proof.holds()) {
+          aside.keep(retired, proof, epoch);
+        } else if (over) {
+          subvolumes.delete(retired, proof);
+        }
+      }
+    }
+  }
+
+  /** Returns the reasons why a snapshot may not hold all that the subvolume has or will have. */
+  private List<String> contentsAndWriters(Path subvolume) throws IOException {
+    if (!SubvolumeUsers.areVisible()) {
+      return List.of("the daemon cannot detect writers without CAP_SYS_PTRACE");
+    }
+    if (!subvolumes.nested(subvolume).isEmpty()) {
+      return List.of("it contains subvolumes");
+    }
+    return SubvolumeUsers.find(subvolume, subvolumes.show(subvolume).number()).stream()
+        .map(user -> "it is in use by " + user)
+        .toList();
+  }
+}
