@@ -66,7 +66,11 @@ public final class SystemBench {
         case "latency" ->
             new LatencyRounds(SystemBench::writing, directory).run(rounds(5), out("latency"));
         case "filling" -> new Filling(directory).run(rounds(3), out("filling"));
-        case "data" -> new DataCopy(directory).run(rounds(3), out("data"));
+        case "data" -> {
+          new DataCopy(directory).run(rounds(3), out("data"));
+          largeDataset();
+        }
+        case "data-large" -> largeDataset();
         case "growth" -> new Growth(directory).run(out("growth"));
         case "failover" ->
             asItShould = new Failover(directory).run(sizes("50000"), rounds(3), out("failover"));
@@ -84,6 +88,10 @@ public final class SystemBench {
     }
   }
 
+  private void largeDataset() throws IOException {
+    LargeDataset.run(directory, sizes("100000")[0], rounds(1), out("dataLarge"));
+  }
+
   private ObjectNode out(String name) {
     return out.putObject(name);
   }
@@ -92,7 +100,7 @@ public final class SystemBench {
     return Integer.getInteger("ssyncd.bench.rounds", otherwise);
   }
 
-  /** Numbers of sessions. */
+  /** Numbers of sessions, or of files in a dataset. */
   static int[] sizes(String otherwise) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", otherwise).split(",", -1))
         .mapToInt(Integer::parseInt)
