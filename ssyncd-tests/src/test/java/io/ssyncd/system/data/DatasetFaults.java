@@ -1,0 +1,309 @@
+package io.ssyncd.system.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.system.data.DatasetApplication.OpenFile;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+
+/** The faults and operator actions of {@link RandomDatasetFaultsTest}. */
+final class DatasetFaults {
+  /** What can happen in a round. Kinds that restart a daemon are rarer because they cost more. */
+  enum Kind {
+    SNAPSHOTS(4, true),
+    SWITCH(10, true),
+    MAINTENANCE(4, true),
+    STOP_LEADER(2, true),
+    OPEN_FILE(6, false),
+    KILL_LEADER(3, false),
+    KILL_STANDBY(1, false),
+    KILL_ALL(1, false),
+    SPLIT_LEADER(6, false),
+    SPLIT_STANDBY(3, false),
+    KILL_IN_PULL(3, false),
+    KILL_IN_HANDOVER(5, false),
+    KILL_IN_FAILOVER(2, false),
+    SPLIT_IN_HANDOVER(2, false);
+
+    private static final List<Kind> WEIGHTED =
+        Arrays.stream(values()).flatMap(k -> Collections.nCopies(k.weight, k).stream()).toList();
+
+    /** Whether the manual promises that every write stays live. */
+    final boolean planned;
+
+    private final int weight;
+
+    Kind(int weight, boolean planned) {
+      this.weight = weight;
+      this.planned = planned;
+    }
+
+    static Kind draw(Random random) {
+      return WEIGHTED.get(random.nextInt(WEIGHTED.size()));
+    }
+  }
+
+  private static final List<Disk.Step> PULL_STEPS =
+      List.of(Disk.Step.SNAPSHOT, Disk.Step.SEND, Disk.Step.RECEIVE);
+
+  private static final List<Disk.Step> HANDOVER_STEPS = List.of(Disk.Step.values());
+
+  private final DatasetTestbed testbed;
+  private final DatasetApplication application;
+  private final Random random;
+  private final Consumer<String> history;
+  private final Map<String, Integer> counts;
+
+  DatasetFaults(
+      DatasetTestbed testbed,
+      DatasetApplication application,
+      Random random,
+      Consumer<String> history,
+      Map<String, Integer> counts) {
+    this.testbed = testbed;
+    this.application = application;
+    this.random = random;
+    this.history = history;
+    this.counts = counts;
+  }
+
+  /** Applies one fault and undoes it. The next fault may hit members that are still recovering. */
+  void apply(Kind kind) throws IOException, InterruptedException {
+    writeAndMaybeSnapshot();
+    Member leader = testbed.awaitServing();
+    Member standby = pick(testbed.others(leader));
+    history.accept(kind + " with leader " + leader.name() + " and standby " + standby.name());
+    counts.merge(kind.name(), 1, Integer::sum);
+    switch (kind) {
+      case SNAPSHOTS -> takeGenerations();
+      case SWITCH -> testbed.insist(standby, DatasetTestbed.switchToMaster());
+      case MAINTENANCE -> maintenance(leader);
+      case STOP_LEADER -> stop(leader);
+      case OPEN_FILE -> switchWithOpenFile(leader, standby);
+      case KILL_LEADER -> {
+        kill(leader);
+        continueWithout(leader, random.nextInt(4) > 0);
+      }
+      case KILL_STANDBY -> {
+        kill(standby);
+        takeGenerations();
+      }
+      case KILL_ALL -> {
+        testbed.cluster().members().forEach(this::kill);
+        maybeWriteOn(leader);
+      }
+      case SPLIT_LEADER -> {
+        isolate(leader);
+        writeOn(leader);
+        if (random.nextBoolean()) {
+          history.accept("request a snapshot from the isolated leader");
+          Future<?> unused = DatasetTestbed.send(leader, DataCluster.ofTheSet("data-snapshot"));
+        }
+        continueWithout(leader, true);
+      }
+      case SPLIT_STANDBY -> {
+        isolate(standby);
+        takeGenerations();
+      }
+      case KILL_IN_FAILOVER -> interruptFailover(leader);
+      case KILL_IN_PULL, KILL_IN_HANDOVER, SPLIT_IN_HANDOVER -> interrupt(leader, standby, kind);
+    }
+    history.accept("reconnect and start all members");
+    testbed.repair();
+  }
+
+  private void writeAndMaybeSnapshot() {
+    if (random.nextBoolean()) {
+      application.write();
+    }
+    if (random.nextInt(3) == 0) {
+      snapshot();
+    }
+    if (random.nextBoolean()) {
+      application.write();
+    }
+  }
+
+  private void takeGenerations() {
+    for (int i = 0; i < 2; i++) {
+      application.write();
+      snapshot();
+    }
+  }
+
+  private void snapshot() {
+    String generation =
+        testbed
+            .cluster()
+            .await(
+                "a snapshot",
+                () ->
+                    testbed
+                        .serving()
+                        .flatMap(on -> DataCluster.ask(on, DataCluster.ofTheSet("data-snapshot"))))
+            .path("generation")
+            .asText();
+    history.accept("snapshot " + generation);
+  }
+
+  private void maintenance(Member leader) {
+    testbed.insist(leader, ControlCall.request("maintenance").put("to", "on"));
+    testbed.cluster().await("a new leader", () -> testbed.serving().filter(on -> on != leader));
+    testbed.insist(leader, ControlCall.request("maintenance").put("to", "off"));
+  }
+
+  private void stop(Member leader) {
+    if (random.nextBoolean()) {
+      history.accept("drain " + leader.name());
+      testbed.insist(leader, ControlCall.request("drain"));
+    } else {
+      history.accept("SIGTERM to " + leader.name());
+      leader.stop();
+    }
+    assertThat(leader.daemon().awaitExit()).as("exit code of %s", leader.name()).isZero();
+    testbed.awaitServing();
+  }
+
+  private void switchWithOpenFile(Member leader, Member standby) throws IOException {
+    boolean writeAfterwards = random.nextInt(4) > 0;
+    Optional<OpenFile> opened = application.open(leader);
+    if (opened.isEmpty()) {
+      history.accept(leader.name() + " has already stepped down");
+      return;
+    }
+    try (OpenFile file = opened.get()) {
+      file.append(0);
+      testbed.insist(standby, DatasetTestbed.switchToMaster());
+      application.write();
+      if (writeAfterwards) {
+        history.accept("write to the open file on " + leader.name());
+        file.append(0);
+      }
+    }
+  }
+
+  /** Blocks a btrfs command, then kills or isolates its member or the peer of that member. */
+  private void interrupt(Member leader, Member standby, Kind kind)
+      throws IOException, InterruptedException {
+    boolean handover = kind != Kind.KILL_IN_PULL;
+    Disk.Step step = pick(handover ? HANDOVER_STEPS : PULL_STEPS);
+    boolean stream = step == Disk.Step.SEND || step == Disk.Step.RECEIVE;
+    String moment = pick(stream ? List.of("BEFORE", "AMID", "AFTER") : List.of("BEFORE", "AFTER"));
+    boolean hitPeer = random.nextInt(3) == 0;
+    String trap = moment + " " + testbed.disk(leader).pattern(step);
+    Optional<Member> blocked =
+        handover ? blockHandover(trap, leader, standby) : blockPull(trap, standby);
+    noteTrap(blocked, moment, step);
+
+    Member target = blocked.orElse(standby);
+    Member victim = !hitPeer ? target : target == leader ? standby : leader;
+    if (kind == Kind.SPLIT_IN_HANDOVER) {
+      isolate(victim);
+    } else {
+      kill(victim);
+    }
+    testbed.releaseTrap();
+    continueWithout(victim, random.nextBoolean() || kind == Kind.SPLIT_IN_HANDOVER);
+  }
+
+  /** Isolates the leader, then kills its successor while that goes live. */
+  private void interruptFailover(Member leader) throws IOException, InterruptedException {
+    String moment = pick(List.of("BEFORE", "AFTER"));
+    testbed.setTrap(moment + " " + testbed.disk(leader).pattern(Disk.Step.GO_LIVE));
+    isolate(leader);
+    maybeWriteOn(leader);
+    // A leader that had just handed over causes no failover, and the trap is missed.
+    Optional<Member> blocked = testbed.awaitTrap(() -> testbed.serving().isPresent());
+    noteTrap(blocked, moment, Disk.Step.GO_LIVE);
+    blocked.ifPresent(this::kill);
+    testbed.releaseTrap();
+    maybeWriteOn(leader);
+  }
+
+  private void noteTrap(Optional<Member> blocked, String moment, Disk.Step step) {
+    history.accept(
+        blocked.map(Member::name).orElse("no member") + " is blocked " + moment + " " + step);
+    counts.merge(blocked.isPresent() ? "blocked in " + step : "trap missed", 1, Integer::sum);
+  }
+
+  private Optional<Member> blockPull(String trap, Member standby) throws IOException {
+    testbed.awaitCopy(standby);
+    application.writeLarge();
+    testbed.setTrap(trap);
+    Future<?> pulled =
+        DatasetTestbed.send(standby, DataCluster.ofTheSet("data-snapshot"))
+            .thenRun(() -> DataCluster.ask(standby, DataCluster.ofTheSet("data-pull")));
+    return testbed.awaitTrap(pulled::isDone);
+  }
+
+  /**
+   * The application writes and sets the trap while its stop hook runs. So the trap catches the last
+   * generation of the old leader, and not the one that a switch replicates beforehand.
+   */
+  private Optional<Member> blockHandover(String trap, Member leader, Member standby)
+      throws IOException {
+    testbed.awaitCopy(standby);
+    Future<?> switched;
+    Path delay = Files.createFile(testbed.file(leader, "slow-stop"));
+    try {
+      switched = DatasetTestbed.send(standby, DatasetTestbed.switchToMaster());
+      testbed
+          .cluster()
+          .awaitThat(
+              "the stop hook runs",
+              () -> switched.isDone() || !Files.exists(testbed.file(leader, "running")));
+      application.writeIgnoringHooks(leader, DatasetApplication.LARGE_BYTES);
+      testbed.setTrap(trap);
+    } finally {
+      Files.delete(delay);
+    }
+    return testbed.awaitTrap(switched::isDone);
+  }
+
+  /** Writes on the lost member and, after a failover, on the leader of the other two. */
+  private void continueWithout(Member lost, boolean awaitFailover) throws IOException {
+    maybeWriteOn(lost);
+    if (awaitFailover) {
+      history.accept("the dataset is live on " + testbed.awaitServing().name());
+      writeAndMaybeSnapshot();
+      maybeWriteOn(lost);
+    }
+  }
+
+  private void maybeWriteOn(Member member) throws IOException {
+    if (random.nextBoolean()) {
+      writeOn(member);
+    }
+  }
+
+  private void writeOn(Member member) throws IOException {
+    if (application.writeIgnoringHooks(member, 0)) {
+      history.accept("write on " + member.name());
+    }
+  }
+
+  private void kill(Member member) {
+    history.accept("kill -9 " + member.name());
+    member.kill();
+  }
+
+  private void isolate(Member member) throws IOException, InterruptedException {
+    history.accept("isolate " + member.name());
+    testbed.isolate(member);
+  }
+
+  private <T> T pick(List<T> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+}

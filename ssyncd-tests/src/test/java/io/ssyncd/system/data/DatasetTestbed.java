@@ -1,0 +1,235 @@
+package io.ssyncd.system.data;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.Cluster;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.Member;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+
+/**
+ * Three balancers with one dataset, each with its own network namespace and btrfs file system. All
+ * {@code data} settings have their defaults. Only {@link #file} and {@link #live} are thread-safe.
+ */
+final class DatasetTestbed {
+  private static final List<String> NAMES = List.of("lb1", "lb2", "lb3");
+
+  private final Path dir;
+  private final BalancerNetwork network;
+  private final Map<String, Disk> disks = new HashMap<>();
+  private final Set<Member> isolated = new HashSet<>();
+  private Optional<Cluster> cluster = Optional.empty();
+
+  DatasetTestbed(Path dir) throws IOException, InterruptedException {
+    this.dir = dir;
+    this.network = BalancerNetwork.of(NAMES.size());
+  }
+
+  /** Starts the daemons and an empty dataset. Call {@link #close} also if this fails. */
+  void start() throws IOException {
+    ClusterSpec spec = ClusterSpec.in(dir).members(NAMES.toArray(String[]::new)).tls();
+    List<Host> hosts = new ArrayList<>();
+    for (String name : NAMES) {
+      hosts.add(prepareHost(name, spec));
+    }
+    cluster = Optional.of(spec.on(hosts).build());
+    Member first = cluster().members().get(0);
+    disk(first).create();
+    cluster().start().awaitLeader();
+    cluster()
+        .awaitThat(
+            "the dataset is started",
+            () -> {
+              insist(first, switchToMaster());
+              return DataCluster.status(first).hasNonNull("live")
+                  || DataCluster.ask(first, DataCluster.ofTheSet("data-start")).isPresent();
+            });
+  }
+
+  private Host prepareHost(String name, ClusterSpec spec) throws IOException {
+    Path own = own(name);
+    Disk disk = new BtrfsDisk(own);
+    disks.put(name, disk);
+    install("tool", own.resolve("btrfs"));
+    install("application-hook", own.resolve("hook"));
+    spec.lineOf(name, "data.sets.%s { %s }".formatted(Disk.SET, disk.keys()));
+    for (String event : List.of("data-live", "draining", "follower")) {
+      spec.lineOf(name, "hooks.%s = [\"%s\"]".formatted(event, own.resolve("hook")));
+    }
+    int index = NAMES.indexOf(name);
+    List<String> before = new ArrayList<>();
+    before.addAll(List.of("nsenter", "--net=/run/netns/" + network.namespaces().get(index).name()));
+    before.addAll(disk.host.before());
+    before.addAll(List.of("sh", "-c", "PATH=$0:$PATH; exec \"$@\"", own.toString()));
+    return new Host(network.hosts().get(index).address(), before);
+  }
+
+  private static void install(String resource, Path target) throws IOException {
+    try (InputStream text = DatasetTestbed.class.getResourceAsStream("/data/" + resource)) {
+      Files.copy(text, target);
+    }
+    Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rwxr-xr-x"));
+  }
+
+  Cluster cluster() {
+    return cluster.orElseThrow();
+  }
+
+  Disk disk(Member member) {
+    return disks.get(member.name());
+  }
+
+  private Path own(String member) {
+    return dir.resolve(member + ".own");
+  }
+
+  /** A flag file that the test shares with the scripts of one host. */
+  Path file(Member member, String name) {
+    return own(member.name()).resolve(name);
+  }
+
+  /** The member's live directory, as this process sees it. */
+  Path live(Member member) {
+    return disk(member).host.seen(disk(member).place());
+  }
+
+  /** The member's {@code copies} directory, as this process sees it. */
+  Path copies(Member member) {
+    return live(member).resolveSibling("copies");
+  }
+
+  /** The names in the member's {@code copies} directory. */
+  List<String> copyNames(Member member) {
+    if (!Files.exists(copies(member))) {
+      return List.of();
+    }
+    try (Stream<Path> all = Files.list(copies(member))) {
+      return all.map(each -> each.getFileName().toString()).sorted().toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  List<Member> others(Member member) {
+    return cluster().members().stream().filter(each -> each != member).toList();
+  }
+
+  /** The connected leader, if the dataset is live there and its application has been started. */
+  Optional<Member> serving() {
+    return cluster().running().stream()
+        .filter(each -> !isolated.contains(each) && Files.exists(file(each, "running")))
+        .filter(DatasetTestbed::serves)
+        .findFirst();
+  }
+
+  private static boolean serves(Member member) {
+    JsonNode status = member.status().orElse(MissingNode.getInstance());
+    JsonNode set = status.path("data").path(0);
+    return status.path("state").asText().equals("INGESTING")
+        && set.path("live").asText().equals(member.name())
+        && set.path("serving").asBoolean();
+  }
+
+  Member awaitServing() {
+    return cluster().await("the dataset is live on the leader", this::serving);
+  }
+
+  static ObjectNode switchToMaster() {
+    return ControlCall.request("switch").put("to", "master");
+  }
+
+  /** Repeats a request until it succeeds. */
+  JsonNode insist(Member member, ObjectNode request) {
+    return cluster()
+        .await(member.name() + " accepts " + request, () -> DataCluster.ask(member, request));
+  }
+
+  /** Sends a request once, without waiting for the response. */
+  static CompletableFuture<?> send(Member member, ObjectNode request) {
+    return CompletableFuture.supplyAsync(
+        () -> DataCluster.ask(member, request), task -> new Thread(task, "request").start());
+  }
+
+  /** Takes the member's link down, which cuts both Raft and the data port. */
+  void isolate(Member member) throws IOException, InterruptedException {
+    network.isolate(member);
+    isolated.add(member);
+  }
+
+  /** Waits until a standby is connected and has the newest generation. */
+  void awaitCopy(Member standby) {
+    cluster()
+        .awaitThat(
+            standby.name() + " has the newest generation",
+            () -> {
+              JsonNode set = DataCluster.status(standby);
+              return set.path("serving").asBoolean()
+                  && (set.path("live").asText().equals(standby.name())
+                      || DataCluster.copy(set, standby).path("state").asText().equals("same"));
+            });
+  }
+
+  /** Makes {@code data/tool} block the next btrfs command that matches, on any member. */
+  void setTrap(String momentAndPattern) throws IOException {
+    Files.writeString(dir.resolve("trap"), momentAndPattern + "\n");
+  }
+
+  /**
+   * Returns the blocked member, or empty if the operation finishes without running that command.
+   */
+  Optional<Member> awaitTrap(BooleanSupplier finished) throws IOException {
+    cluster()
+        .awaitThat("a command is blocked", () -> trapped().isPresent() || finished.getAsBoolean());
+    return Files.deleteIfExists(dir.resolve("trap"))
+        ? Optional.empty()
+        : Optional.of(cluster().await("the command that took the trap is blocked", this::trapped));
+  }
+
+  private Optional<Member> trapped() {
+    return cluster().members().stream().filter(each -> Files.exists(file(each, "held"))).findAny();
+  }
+
+  /** Lets a blocked command fail. */
+  void releaseTrap() throws IOException {
+    for (Member member : cluster().members()) {
+      Files.deleteIfExists(file(member, "held"));
+    }
+  }
+
+  /** Reconnects and starts all members. Does not wait for them. */
+  void repair() throws IOException, InterruptedException {
+    for (Member member : isolated) {
+      network.join(member);
+    }
+    isolated.clear();
+    cluster().start();
+  }
+
+  void close() throws IOException, InterruptedException {
+    if (cluster.isPresent()) {
+      cluster().close();
+      releaseTrap();
+    }
+    disks.values().forEach(disk -> disk.host.close());
+    network.close();
+  }
+}

@@ -1,0 +1,287 @@
+package io.ssyncd.system.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.system.data.DatasetFaults.Kind;
+import io.ssyncd.system.data.WriteLedger.Write;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.DataHost;
+import io.ssyncd.testkit.Member;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Applies random handovers, kills and network partitions to three daemons on btrfs while an
+ * application writes. After each round the cluster converges and prunes its old generations. Every
+ * fsynced write must then be in the live set and both copies, or in a preserved item that {@code
+ * status} reports.
+ *
+ * <p>{@code -Dssyncd.rounds} sets the number of rounds. {@code -Dssyncd.seed} repeats the sequence
+ * of faults, but not their timing.
+ */
+@Tag("long")
+@ExtendWith(ShowsLogsOnFailure.class)
+class RandomDatasetFaultsTest {
+  private static final Logger log = LoggerFactory.getLogger(RandomDatasetFaultsTest.class);
+  private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
+  private static final String GENERATION_PREFIX = Disk.SET + "@ssyncd-";
+
+  private final WriteLedger ledger = new WriteLedger();
+  private final List<String> history = new ArrayList<>();
+  private final Map<String, Integer> counts = new TreeMap<>();
+  private DatasetTestbed testbed;
+
+  /**
+   * What a converged cluster holds.
+   *
+   * @param copies the newest generation on each standby
+   * @param items the preserved items that each member reports
+   * @param preserved the contents of those items
+   */
+  private record Contents(
+      Set<Write> live,
+      Map<Member, Set<Write>> copies,
+      Map<Member, List<String>> items,
+      Set<Write> preserved) {}
+
+  @BeforeAll
+  static void requireBtrfs() {
+    DataHost.missing().ifPresent(Assumptions::abort);
+  }
+
+  @BeforeEach
+  void start(@TempDir Path dir) throws Exception {
+    testbed = new DatasetTestbed(dir);
+    testbed.start();
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    testbed.close();
+  }
+
+  /** The number of rounds is open, so only the individual waits have a useful timeout. */
+  @Test
+  @Timeout(value = 1, unit = TimeUnit.DAYS)
+  void everyFsyncedWriteIsLiveOrPreservedAndReported() throws Exception {
+    log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
+    Random seeds = new Random(SEED);
+    try (DatasetApplication application = new DatasetApplication(testbed, ledger)) {
+      converge(application);
+      for (int round = 1; round <= ROUNDS; round++) {
+        history.clear();
+        try {
+          runRound(round, new Random(seeds.nextLong()), application);
+        } catch (AssertionError | Exception e) {
+          throw new AssertionError(
+              "Round %d of -Dssyncd.seed=%d failed:\n%s\n%s"
+                  .formatted(round, SEED, String.join("\n", history), e.getMessage()),
+              e);
+        }
+      }
+    }
+    log.info("{} rounds of -Dssyncd.seed={}: {}; {}", ROUNDS, SEED, ledger.summary(), counts);
+  }
+
+  private void runRound(int round, Random random, DatasetApplication application) throws Exception {
+    List<Kind> kinds = new ArrayList<>(List.of(Kind.draw(random)));
+    if (random.nextInt(5) == 0) {
+      kinds.add(Kind.draw(random));
+    }
+    // Continuous writes would hide the cases in which nothing changed after the last snapshot.
+    boolean continuous = random.nextBoolean();
+    boolean drop = random.nextBoolean();
+    log.info("Round {}: {}{}", round, kinds, continuous ? " with continuous writes" : "");
+
+    application.beginRound(round);
+    if (continuous) {
+      note("start continuous writes");
+      application.startBackgroundWrites();
+    }
+    for (Kind kind : kinds) {
+      new DatasetFaults(testbed, application, random, this::note, counts).apply(kind);
+    }
+    application.stopBackgroundWrites();
+
+    Contents contents = converge(application);
+    contents.items().forEach((member, items) -> note(member.name() + " reports " + items));
+    ledger.check(contents.live(), contents.preserved(), kinds.stream().allMatch(k -> k.planned));
+    contents
+        .copies()
+        .forEach(
+            (member, copy) ->
+                assertThat(copy).as("the copy on %s", member.name()).isEqualTo(contents.live()));
+    // Items that are kept must survive the faults of later rounds.
+    if (drop) {
+      dropAll(contents.items());
+    }
+  }
+
+  /** Waits for all members to rejoin, then supersedes their generations so that they prune. */
+  private Contents converge(DatasetApplication application) {
+    note("wait for all members");
+    testbed.cluster().await("all members follow the leader", this::settled);
+    List<String> before = generationsOnDisk();
+    application.write();
+    note("wait for replication and pruning");
+    Contents contents =
+        testbed
+            .cluster()
+            .await(
+                "all members have the last write and have pruned",
+                () -> testbed.serving().flatMap(this::replicate).flatMap(this::readIfPruned));
+    before.removeAll(generationsOnDisk());
+    counts.merge("generations pruned after recovery", before.size(), Integer::sum);
+    return contents;
+  }
+
+  /** The leader, if both standbys hold its newest generation and have no live directory. */
+  private Optional<Member> settled() {
+    return testbed
+        .serving()
+        .filter(
+            leader -> {
+              String newest = DataCluster.status(leader).path("generation").asText();
+              return testbed.others(leader).stream().allMatch(each -> follows(each, newest));
+            });
+  }
+
+  private boolean follows(Member standby, String newest) {
+    JsonNode set = DataCluster.status(standby);
+    return set.path("generation").asText().equals(newest)
+        && set.path("failing").isEmpty()
+        && DataCluster.copy(set, standby).path("state").asText().equals("same")
+        && !Files.exists(testbed.live(standby));
+  }
+
+  /**
+   * Takes a generation and waits for its copies. The second snapshot finds no change, but lets the
+   * leader apply retention to the bases that the standbys no longer need.
+   */
+  private Optional<String> replicate(Member leader) {
+    Optional<String> taken = snapshot(leader);
+    testbed.cluster().await("both standbys have " + taken, this::settled);
+    return snapshot(leader).filter(again -> taken.equals(Optional.of(again)));
+  }
+
+  private static Optional<String> snapshot(Member leader) {
+    return DataCluster.ask(leader, DataCluster.ofTheSet("data-snapshot"))
+        .map(result -> result.path("generation").asText());
+  }
+
+  /** Returns empty if the cluster changed meanwhile, for example because of an election. */
+  private Optional<Contents> readIfPruned(String generation) {
+    Member leader =
+        testbed
+            .cluster()
+            .await("only retained generations remain", () -> settled().filter(this::allPruned));
+    JsonNode origin = DataCluster.status(leader).path("origin");
+    try {
+      Contents contents = read(leader, generation);
+      JsonNode after = DataCluster.status(leader);
+      return Optional.of(contents)
+          .filter(
+              unused ->
+                  after.path("generation").asText().equals(generation)
+                      && after.path("origin").equals(origin)
+                      && settled().equals(Optional.of(leader)));
+    } catch (IOException | UncheckedIOException e) {
+      if (!(e instanceof NoSuchFileException || e.getCause() instanceof NoSuchFileException)) {
+        throw new AssertionError("cannot read the dataset", e);
+      }
+      note("a directory moved while it was read: " + e.getMessage());
+      return Optional.empty();
+    }
+  }
+
+  private boolean allPruned(Member leader) {
+    List<String> retained = DataCluster.status(leader).path("generations").findValuesAsText("name");
+    return testbed.cluster().members().stream()
+        .allMatch(member -> retained.containsAll(generationsOn(member)));
+  }
+
+  private Contents read(Member leader, String generation) throws IOException {
+    Map<Member, Set<Write>> copies = new HashMap<>();
+    Map<Member, List<String>> items = new HashMap<>();
+    Set<Write> preserved = new HashSet<>();
+    for (Member member : testbed.cluster().members()) {
+      Path directory = testbed.copies(member);
+      if (member != leader) {
+        copies.put(member, WriteLedger.read(directory.resolve(GENERATION_PREFIX + generation)));
+      }
+      List<String> reported = member.warns("data-aside") ? DataCluster.aside(member) : List.of();
+      items.put(member, reported);
+      for (String name : testbed.copyNames(member)) {
+        // The earlier generations of an item are named ITEM@ssyncd-GENERATION.
+        if (reported.contains(name.split("@", -1)[0])) {
+          preserved.addAll(WriteLedger.read(directory.resolve(name)));
+        }
+      }
+    }
+    return new Contents(WriteLedger.read(testbed.live(leader)), copies, items, preserved);
+  }
+
+  private void dropAll(Map<Member, List<String>> items) {
+    items.forEach(
+        (member, names) -> {
+          for (String name : names) {
+            testbed.insist(member, ControlCall.request("data-drop").put("name", name));
+            assertThat(testbed.copyNames(member))
+                .as("copies on %s", member.name())
+                .doesNotContain(name);
+            counts.merge("preserved items dropped", 1, Integer::sum);
+          }
+        });
+    ledger.dropped();
+  }
+
+  private List<String> generationsOn(Member member) {
+    return testbed.copyNames(member).stream()
+        .filter(name -> name.startsWith(GENERATION_PREFIX))
+        .map(name -> name.substring(GENERATION_PREFIX.length()))
+        .toList();
+  }
+
+  private List<String> generationsOnDisk() {
+    List<String> all = new ArrayList<>();
+    for (Member member : testbed.cluster().members()) {
+      generationsOn(member).forEach(name -> all.add(member.name() + " " + name));
+    }
+    return all;
+  }
+
+  private void note(String event) {
+    history.add(LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS) + " " + event);
+    log.debug("{}", event);
+  }
+}
