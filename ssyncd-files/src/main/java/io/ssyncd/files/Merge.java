@@ -80,8 +80,9 @@ public final class Merge {
       return content;
     }
     // Owner, group and mode merge as a unit: a mixture could grant what neither side granted.
-    boolean laterStep = keepsLocal && history.contains(incoming) && !sameAccess(local, base);
-    TreeEntry access = laterStep || sameAccess(incoming, base) ? local : incoming;
+    // Local content that stays also keeps the permissions that its author chose for it.
+    boolean chosenHere = keepsLocal && !sameAccess(local, base);
+    TreeEntry access = chosenHere || sameAccess(incoming, base) ? local : incoming;
     return new TreeEntry(
         content.path(),
         content.type(),

@@ -137,12 +137,12 @@ final class NativeFiles {
     }
   }
 
-  /** Opens a directory below {@code root}, and follows no link in {@code path}. */
+  /** Opens {@code root} or a directory below it, and follows no link in {@code path}. */
   static Directory openDirectory(Path root, String path) throws IOException {
     // O_NONBLOCK keeps a pipe in a directory's place from blocking; using it then fails.
     int flags = OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue();
     Directory at = openAt(AT_FDCWD, root.toString(), flags);
-    for (String name : path.split("/", -1)) {
+    for (String name : path.isEmpty() ? new String[0] : path.split("/", -1)) {
       try (Directory parent = at) {
         at = openAt(parent.fd(), name, flags | OpenFlags.O_NOFOLLOW.intValue());
       }

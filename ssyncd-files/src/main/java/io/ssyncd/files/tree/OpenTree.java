@@ -147,7 +147,11 @@ final class OpenTree implements Closeable {
     Path file = root.resolve(entry.path());
     PosixFileAttributeView view = view(entry.path());
     if (entry.type() == Type.FILE && Acls.has(file)) {
-      Acls.copyWithin(file, file, entry.mode());
+      try (NativeFiles.Directory parent =
+          NativeFiles.openDirectory(root, TreeRules.parent(entry.path()))) {
+        Path pinned = parent.path().resolve(name(entry.path()));
+        Acls.copyWithin(pinned, pinned, entry.mode());
+      }
       owners.setOwner(view, entry);
       return;
     }

@@ -163,6 +163,33 @@ class AclsTest {
     assertThat(permissions(two.etc.resolve("dir"))).isEqualTo(0755);
   }
 
+  @Test
+  void aConcurrentChmodDoesNotOpenANewSecret() throws Exception {
+    chmod(one.write("a.cfg", "public").etc.resolve("a.cfg"), 0644);
+    two.take(7, one.collect(), one);
+    chmod(two.write("a.cfg", "secret").etc.resolve("a.cfg"), 0600);
+    chmod(one.etc.resolve("a.cfg"), 0664);
+
+    two.take(8, one.collect(), one);
+
+    assertThat(two.read("a.cfg")).isEqualTo("secret");
+    assertThat(permissions(two.etc.resolve("a.cfg"))).isEqualTo(0600);
+  }
+
+  @Test
+  void aMergedChmodRestrictsAnEditedFileAndKeepsItsAcl() throws Exception {
+    chmod(one.write("a.cfg", "1").etc.resolve("a.cfg"), 0644);
+    two.take(7, one.collect(), one);
+    Path file = two.write("a.cfg", "edited").etc.resolve("a.cfg");
+    setAcl(file, 0644, 4);
+    chmod(one.etc.resolve("a.cfg"), 0600);
+
+    two.take(8, one.collect(), one);
+
+    assertThat(file).hasContent("edited");
+    assertThat(NativeFiles.attribute(file, Acls.ACCESS)).isEqualTo(acl(0600, 4));
+  }
+
   /** A copy of a 0644 file from a 0700 directory, and a staged file, are safe only behind it. */
   @Test
   void ssyncdsOwnDirectoryIsClosedBeforeAnythingIsWrittenThere() throws Exception {
