@@ -336,9 +336,17 @@ final class MemberSteps {
     }
     long base = tree.resume();
     Versions versions = shared.table().of(name);
-    boolean preserveBase = holdsUnprovenEdits(versions, base);
-    memory.switching(base, next.number(), next.manifest());
     Manifest manifest = contents.load(next.manifest()).manifest();
+    boolean preserveBase =
+        holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.of(base), manifest);
+    boolean duplicate =
+        next.state() != State.PROVEN
+            && !proposals.made(versions, next)
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
+    if (duplicate && !preserveBase) {
+      memory.unproven(next.number()); // A crash during the switch must not lose this.
+    }
+    memory.switching(base, next.number(), next.manifest());
     boolean aside = false;
     if (cause.merges() && proposals.made(versions, next)) {
       tree.acknowledge(next.number(), manifest);
@@ -349,7 +357,7 @@ final class MemberSteps {
     if (next.number() != base) {
       brought = proposals.broughtIn(versions, next) ? next.number() : 0;
     }
-    memory.unproven(isUnprovenEdit(next) ? next.number() : 0);
+    memory.unproven(duplicate || isUnprovenEdit(next) ? next.number() : 0);
     proposals.clear();
     prepared = Progress.NONE;
     reloaded = Progress.ready(memory.reloaded());
@@ -363,8 +371,8 @@ final class MemberSteps {
   }
 
   /**
-   * Returns whether the directory holds files that this member published and that were never
-   * proven. They are in no version that counts, so a switch must preserve them like edits.
+   * Returns whether the directory holds files that were edited on this member and never proven.
+   * They are in no version that counts, so a switch must preserve them like edits.
    */
   private boolean holdsUnprovenEdits(Versions versions, long base) {
     SetVersion held = versions.of(base);
@@ -380,8 +388,32 @@ final class MemberSteps {
 
   private boolean isUnprovenEdit(SetVersion version) {
     return version.state() != State.PROVEN
-        && version.author().equals(shared.self())
-        && version.number() != brought;
+        && (memory.unproven() == version.number()
+            || (version.author().equals(shared.self()) && version.number() != brought));
+  }
+
+  private boolean rewroteRolledBackFile(@Nullable SetVersion held, Manifest next)
+      throws IOException {
+    return held != null
+        && held.state() == State.BACK
+        && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
+  }
+
+  /** Compares the directory with two versions. In doubt there is an edit, which costs a copy. */
+  private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
+      throws IOException {
+    Hash held = base == 0 ? null : manifestOf(base);
+    if (held == null) {
+      return base != 0;
+    }
+    try {
+      return detector.finds(shared.fetch().manifest(name, held, "").manifest(), tree.read(), next);
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException | RefusedException e) {
+      log.debug("{}: the directory cannot be compared with version {}", name, base, e);
+      return true;
+    }
   }
 
   /** The manifest of a version that is live here, or was; null if nobody remembers it. */

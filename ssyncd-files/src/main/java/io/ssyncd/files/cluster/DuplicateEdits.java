@@ -1,0 +1,51 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.Merge;
+import io.ssyncd.files.TreeEntry;
+import java.util.Map;
+
+/**
+ * Detects local edits that have the same content as another member's version, as a playbook makes
+ * them. They vanish in the merge, so a roll-back must preserve them here: the version's author may
+ * have replaced its own copy by then.
+ */
+final class DuplicateEdits {
+  /** One of the comparisons of this class. */
+  @FunctionalInterface
+  interface Detector {
+    boolean finds(Manifest held, Manifest local, Manifest incoming);
+  }
+
+  private DuplicateEdits() {}
+
+  /** Returns whether the directory already has one of the changes from base to incoming. */
+  static boolean madeBeforeSwitch(Manifest base, Manifest local, Manifest incoming) {
+    Map<String, TreeEntry> before = base.byPath();
+    Map<String, TreeEntry> here = local.byPath();
+    return incoming.entries().stream()
+        .filter(entry -> entry.type() != TreeEntry.Type.DIRECTORY)
+        .filter(entry -> !Merge.sameContent(entry, before.get(entry.path())))
+        .anyMatch(entry -> Merge.sameContent(entry, here.get(entry.path())));
+  }
+
+  /**
+   * Returns whether a user rewrote a file with the content that the outgoing version gave it, and
+   * the incoming version lacks that content. Only the modification time shows such a write.
+   */
+  static boolean madeAfterSwitch(Manifest outgoing, Manifest local, Manifest incoming) {
+    Map<String, TreeEntry> here = local.byPath();
+    Map<String, TreeEntry> after = incoming.byPath();
+    for (TreeEntry entry : outgoing.entries()) {
+      TreeEntry found = here.get(entry.path());
+      if (entry.type() == TreeEntry.Type.FILE
+          && found != null
+          && Merge.sameContent(entry, found)
+          && found.modifiedMs() != entry.modifiedMs()
+          && !Merge.sameContent(entry, after.get(entry.path()))) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,62 @@
+package io.ssyncd.files.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.SetVersion.State;
+import io.ssyncd.files.TreeEntry;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A roll-back preserves an edit that was equal to the version of another member. */
+class DuplicateEditsTest {
+  private static final List<String> MEMBERS = List.of("a", "b", "c");
+
+  @Test
+  void aRollBackPreservesTheEditOnEveryMemberThatMadeIt(@TempDir Path directory) throws Exception {
+    try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
+      cluster.publish("a", "index", "hello");
+      cluster.awaitEqual(MEMBERS);
+
+      cluster.host("b").edit("page", "crash c");
+      assertThat(cluster.publish("a", "page", "crash c").state()).isEqualTo(State.BACK);
+      MEMBERS.forEach(cluster::awaitVersion);
+      cluster.awaitEqual(MEMBERS);
+
+      assertThat(cluster.host("a").aside).containsExactly(Map.of("page", "crash c"));
+      assertThat(cluster.host("b").aside).containsExactly(Map.of("page", "crash c"));
+      assertThat(cluster.host("c").aside).isEmpty();
+    }
+  }
+
+  @Test
+  void theModificationTimeRevealsARewriteAfterTheSwitch() {
+    Manifest outgoing = file("new", 2);
+
+    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), file("old", 1))).isTrue();
+    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), Manifest.EMPTY)).isTrue();
+    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, outgoing, file("old", 1))).isFalse();
+    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), file("new", 1))).isFalse();
+  }
+
+  private static Manifest file(String text, long modifiedMs) {
+    byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+    return new Manifest(
+        List.of(
+            new TreeEntry(
+                "page",
+                TreeEntry.Type.FILE,
+                0644,
+                "root",
+                "root",
+                modifiedMs,
+                bytes.length,
+                Hash.of(bytes),
+                null)));
+  }
+}
