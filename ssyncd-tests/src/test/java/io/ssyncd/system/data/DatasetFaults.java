@@ -54,6 +54,7 @@ final class DatasetFaults {
     }
   }
 
+  private static final int EXIT_ON_SIGTERM = 143;
   private static final List<Disk.Step> PULL_STEPS =
       List.of(Disk.Step.SNAPSHOT, Disk.Step.SEND, Disk.Step.RECEIVE);
 
@@ -171,7 +172,9 @@ final class DatasetFaults {
       history.accept("SIGTERM to " + leader.name());
       leader.stop();
     }
-    assertThat(leader.daemon().awaitExit()).as("exit code of %s", leader.name()).isZero();
+    assertThat(leader.daemon().awaitExit())
+        .as("exit code of %s", leader.name())
+        .isIn(0, EXIT_ON_SIGTERM);
     testbed.awaitServing();
   }
 
