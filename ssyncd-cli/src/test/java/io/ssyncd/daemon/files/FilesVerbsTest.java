@@ -14,6 +14,7 @@ import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Heard;
 import io.ssyncd.daemon.control.NotPermittedException;
 import io.ssyncd.daemon.control.Role;
+import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
@@ -97,6 +98,17 @@ class FilesVerbsTest {
     sets.end = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, null));
     assertThat(written("dryRun")).isEqualTo("0 dry-run");
     assertThat(sets.asked).last().isEqualTo("publish web Optional.empty  true false");
+  }
+
+  @Test
+  void dismissAsksForARetryIfAMemberDidNotRespond() throws Exception {
+    sets.dismissals = List.of(new Dismissal("lb1", 2, null));
+    assertThat(ask(OPERATOR, "files-dismiss", request()).exit).isZero();
+
+    sets.dismissals = List.of(new Dismissal("lb1", 2, null), new Dismissal("lb2", 1, "down"));
+    Heard heard = ask(OPERATOR, "files-dismiss", request());
+    assertThat(heard.exit).isEqualTo(Exit.TRY_AGAIN);
+    assertThat(heard.result.at("/members/1/error").asText()).isEqualTo("down");
   }
 
   private String written(String... flags) throws Exception {

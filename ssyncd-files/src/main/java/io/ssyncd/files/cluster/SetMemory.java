@@ -59,7 +59,7 @@ final class SetMemory {
     write(next);
   }
 
-  /** The last version of this member's edits, until it is known to be proven; otherwise 0. */
+  /** The last version with this member's edits, until it is known to be proven; otherwise 0. */
   long unproven() {
     return number(UNPROVEN);
   }

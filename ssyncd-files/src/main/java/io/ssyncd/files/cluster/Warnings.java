@@ -131,7 +131,9 @@ final class Warnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    if (members.size() > 1 && copies.size() == 1) {
+    // Members switch one by one, so an unproven version briefly has a single copy.
+    boolean proven = current != null && current.state() == SetVersion.State.PROVEN;
+    if (proven && members.size() > 1 && copies.size() == 1) {
       add(
           WarningCatalogue.FILES_ONE_COPY,
           copies.get(0) + " alone holds the current version: bring another member back");

@@ -55,22 +55,22 @@ final class Aside {
    * Preserves a file by a hard link, so readers do not miss it and a late writer writes to the
    * copy. The caller must call {@link #sync} before it replaces or deletes the live file.
    */
-  void keep(String path, Cause cause, long base, long version) throws IOException {
-    Path to = place(path, version);
+  void keep(Path file, String path, Cause cause, long base, long version) throws IOException {
+    Path to = place(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
       steps.next("keep " + path);
-      Path unused = Files.createLink(to, root.resolve(path));
+      Path unused = Files.createLink(to, file);
     }
     records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
   }
 
-  /** Moves a directory away, with all that is in it. */
-  void move(String path, Cause cause, long base, long version) throws IOException {
-    Path to = place(path, version);
+  /** Moves a file away, or a directory with all that is in it. */
+  void move(Path file, String path, Cause cause, long base, long version) throws IOException {
+    Path to = place(file, path, version);
     records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
     sync();
     steps.next("move away " + path);
-    Files.move(root.resolve(path), to, StandardCopyOption.ATOMIC_MOVE);
+    Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
   }
 
   /** Makes the copies and their records durable. */
@@ -79,7 +79,7 @@ final class Aside {
   }
 
   /** Returns a free place, or one that holds the same file. It follows no earlier copy's link. */
-  private Path place(String path, long version) throws IOException {
+  private Path place(Path file, String path, long version) throws IOException {
     Path to = Files.createDirectories(all.resolve(Long.toString(version)));
     String[] names = path.split("/", -1);
     for (int level = 0; level < names.length - 1; level++) {
@@ -93,7 +93,7 @@ final class Aside {
       }
     }
     to = to.resolve(names[names.length - 1]);
-    long inode = Stat.of(root.resolve(path)).inode();
+    long inode = Stat.of(file).inode();
     while (Files.exists(to, LinkOption.NOFOLLOW_LINKS) && Stat.of(to).inode() != inode) {
       to = to.resolveSibling(to.getFileName() + "~");
     }

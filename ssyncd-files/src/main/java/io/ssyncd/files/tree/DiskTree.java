@@ -306,18 +306,21 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public void reload() throws IOException, RefusedException {
-    if (programs.haveCheck()) {
+    if (programs.haveCheck() || !set.reload().isEmpty()) {
       checkEdits();
     }
     programs.reload();
   }
 
-  /** The service reads the version together with the local edits, so both must pass the check. */
+  /**
+   * The service reads the version together with the local edits, so both must pass the check. Even
+   * without a check, it must not read a file that is half written.
+   */
   private void checkEdits() throws IOException, RefusedException {
     try {
       Found now = find(false);
       Snapshot snapshot = snapshots.now(now, marks.live());
-      if (hasEdits(Manifest.of(now.entries.values()))) {
+      if (programs.haveCheck() && hasEdits(Manifest.of(now.entries.values()))) {
         Snapshot unused = snapshots.store(snapshot);
         check(withWithheldFiles(now));
       }
@@ -325,7 +328,11 @@ public final class DiskTree implements LocalTree {
       if (e.reason() == RefusedException.Reason.SHRUNK) {
         throw e; // The directory is gone.
       }
-      throw new EditsRefusedException(e);
+      if (programs.haveCheck() || e.reason() == RefusedException.Reason.BUSY) {
+        throw new EditsRefusedException(e);
+      }
+      log.debug(
+          "{}: the edits cannot be published, but no check forbids the reload", set.name(), e);
     }
   }
 

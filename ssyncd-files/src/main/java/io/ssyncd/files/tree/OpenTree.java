@@ -24,6 +24,9 @@ import java.util.Set;
  * is followed. Who owns a directory in it could else have root write anywhere. Not thread-safe.
  */
 final class OpenTree implements Closeable {
+  /** The name, in {@code .ssyncd}, of the file that has just left the live tree. */
+  static final String OUTGOING = "outgoing";
+
   private final Path root;
   private final Steps steps;
   private final Owners owners = new Owners();
@@ -80,11 +83,28 @@ final class OpenTree implements Closeable {
                 name(path), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)));
   }
 
-  /** Renames something of another tree into this one, in the place of what is there. */
+  /** Renames a directory of another tree into this one. */
   void take(OpenTree from, String source, String path) throws IOException {
     steps.next("rename " + path);
-    keepAcl(root.resolve(path), from.root.resolve(source));
     from.above(source).move(name(source), above(path), name(path));
+  }
+
+  /**
+   * Renames a file or link of {@code own} into this tree. What it replaces is left at {@link
+   * #OUTGOING} there, if the file system can swap files.
+   */
+  void replace(OpenTree own, String source, String path) throws IOException {
+    steps.next("rename " + path);
+    keepAcl(root.resolve(path), own.root.resolve(source));
+    // Under its staged name, the replaced file would pass for the version's after a crash.
+    SecureDirectoryStream<Path> home = own.levels.getLast().stream();
+    own.above(source).move(name(source), home, name(OUTGOING));
+    String parent = TreeRules.parent(path);
+    try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
+      if (!Swap.run(own.root.resolve(OUTGOING), in.path().resolve(name(path)))) {
+        home.move(name(OUTGOING), above(path), name(path));
+      }
+    }
   }
 
   /** A file that replaces one with an ACL gets that ACL before it becomes visible. */
@@ -97,9 +117,10 @@ final class OpenTree implements Closeable {
     }
   }
 
-  void deleteFile(String path) throws IOException {
+  /** Takes a file or link out of this tree, and leaves it at {@link #OUTGOING} in {@code own}. */
+  void remove(String path, OpenTree own) throws IOException {
     steps.next("delete " + path);
-    above(path).deleteFile(name(path));
+    above(path).move(name(path), own.levels.getLast().stream(), name(OUTGOING));
   }
 
   void deleteDirectory(String path) throws IOException {

@@ -8,6 +8,7 @@ import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * asks only what is there and what should be. Used once, by one thread.
  */
 final class Switch {
+  private static final String OUTGOING = TreeRules.OWN + "/" + OpenTree.OUTGOING;
+
   private final Path root;
   private final Found live;
   private final Map<String, TreeEntry> wanted;
@@ -95,6 +98,8 @@ final class Switch {
     there.addAll(live.entries.keySet());
     there.addAll(live.strange);
     there.addAll(live.abandoned);
+    StagedTree.deleteAll(root.resolve(OUTGOING));
+    Files.deleteIfExists(root.resolve(OUTGOING));
     preserveKnownEdits(there);
     for (String path : List.copyOf(there)) {
       if (isInTheWay(path)) {
@@ -135,7 +140,7 @@ final class Switch {
           && !Merge.sameContent(found, wanted.get(path))
           && !isInVersion(found)
           && stat(path) != null) {
-        aside.keep(path, causeFor(found), baseVersion, version);
+        aside.keep(root.resolve(path), path, causeFor(found), baseVersion, version);
         putAside = true;
       }
     }
@@ -184,7 +189,8 @@ final class Switch {
     }
     if (is.kind() != Stat.DIRECTORY) {
       keepEdits(path, is);
-      tree.deleteFile(path);
+      tree.remove(path, own);
+      discardOutgoing(path, is);
     } else if (live.strange.contains(path)) {
       moveAside(path);
     } else {
@@ -202,7 +208,7 @@ final class Switch {
 
   private void moveAside(String path) throws IOException {
     tree.rewind();
-    aside.move(path, causeFor(null), baseVersion, version);
+    aside.move(root.resolve(path), path, causeFor(null), baseVersion, version);
     putAside = true;
   }
 
@@ -265,7 +271,39 @@ final class Switch {
     if (is != null) {
       keepEdits(path, is);
     }
-    tree.take(own, source, path);
+    tree.replace(own, source, path);
+    discardOutgoing(path, is);
+  }
+
+  /**
+   * Deletes the file that has just left the tree, unless a user wrote it after the last look.
+   *
+   * @param seen the file at that look; null if there was none
+   */
+  private void discardOutgoing(String path, @Nullable Stat seen) throws IOException {
+    Stat is = stat(OUTGOING);
+    if (is == null) {
+      return;
+    }
+    Path file = root.resolve(OUTGOING);
+    if (is.kind() == Stat.DIRECTORY) {
+      aside.move(file, path, Cause.BEING_WRITTEN, baseVersion, version);
+      putAside = true;
+      return;
+    }
+    // A writer is looked for first, because one that closes the file has changed its time by then.
+    boolean open = is.kind() == Stat.FILE && NativeFiles.isBeingWritten(file);
+    is = Stat.of(file);
+    if (open
+        || seen == null
+        || is.inode() != seen.inode()
+        || is.size() != seen.size()
+        || is.modifiedNanos() != seen.modifiedNanos()) {
+      aside.keep(file, path, Cause.BEING_WRITTEN, baseVersion, version);
+      aside.sync();
+      putAside = true;
+    }
+    Files.delete(file);
   }
 
   /** Puts aside what is in no version that is known, also if it came a moment ago or is to come. */
@@ -275,13 +313,14 @@ final class Switch {
     if (edited
         || !is.equals(live.stats.get(path))
         || (is.kind() == Stat.FILE && NativeFiles.isBeingWritten(root.resolve(path)))) {
-      aside.keep(path, edited ? causeFor(found) : Cause.BEING_WRITTEN, baseVersion, version);
+      aside.keep(
+          root.resolve(path),
+          path,
+          edited ? causeFor(found) : Cause.BEING_WRITTEN,
+          baseVersion,
+          version);
       aside.sync();
       putAside = true;
-      Stat now = stat(path);
-      if (now != null && now.inode() != is.inode()) { // It was replaced during the sync.
-        keepEdits(path, now);
-      }
     }
   }
 

@@ -1,7 +1,10 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -33,7 +36,15 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
     return new SwitchPlan(version, Cause.INTERRUPTED, false);
   }
 
-  String encode() {
+  /** Must precede the journal, whose sync also covers this file's name. */
+  void write(Path file) throws IOException {
+    try (FileChannel to = OwnFiles.create(file)) {
+      Contents.write(to, ByteBuffer.wrap(encode().getBytes(StandardCharsets.UTF_8)));
+      to.force(true);
+    }
+  }
+
+  private String encode() {
     return version + " " + cause.name() + " " + preserveBase + "\n";
   }
 }

@@ -103,8 +103,7 @@ final class Switching {
     SwitchPlan plan = new SwitchPlan(coming.version(), cause, requested.preserveBase());
     makeOwn();
     steps.next("write plan");
-    OwnFiles.write(planFile, plan.encode());
-    NativeFiles.sync(planFile);
+    plan.write(planFile);
     marks.begin(coming);
     return go(coming, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
   }

@@ -187,5 +187,55 @@ class FilesAgreeTest {
     sets.awaitEverywhere("main", won);
     assertThat(members).filteredOn(member -> member.warns("files-aside")).containsExactly(loser);
     assertThat(sets.aside(loser)).containsExactly("of " + loser.name());
+
+    sets.cluster.awaitThat(
+        "all report it",
+        () -> members.stream().allMatch(member -> member.warns("files-displaced")));
+    Command.Result status = holder.ctl("status");
+    assertThat(status.exit()).isEqualTo(1);
+    assertThat(status.out().replaceAll("\\s+", " "))
+        .contains("on " + loser.name() + ", main left the live directory", "/.ssyncd/aside/");
+    assertThat(holder.ctl("files", "dismiss", SetCluster.SET).ok().out())
+        .contains(loser.name() + ": 1 copy dismissed");
+    sets.cluster.awaitThat(
+        "none reports it",
+        () -> members.stream().noneMatch(member -> member.warns("files-displaced")));
+  }
+
+  @Test
+  void editsOfDifferentFilesOnTwoMembersBothGoLive() throws Exception {
+    List<Member> authors = members.subList(0, 2);
+    for (Member author : authors) {
+      sets.gate(author).set("hold-checks");
+      sets.edit(author, author.name() + ".pem", second);
+    }
+    sets.cluster.awaitThat(
+        "both are about to publish",
+        () -> authors.stream().allMatch(author -> sets.gate(author).does("checks")));
+    authors.forEach(author -> sets.gate(author).open());
+
+    for (Member author : authors) {
+      sets.awaitEverywhere(author.name() + ".pem", second);
+    }
+    assertThat(members).noneMatch(member -> member.warns("files-displaced"));
+  }
+
+  /** The second step reaches one member while the first is still on its way there. */
+  @Test
+  void aPlaybookOnAllMembersLosesNoStep() throws Exception {
+    Member author = members.get(0);
+    Member ahead = members.get(1);
+    sets.gate(ahead).set("hold-checks");
+    sets.edit(ahead, "main", "step 1");
+    sets.cluster.awaitThat("it has seen the step", () -> sets.gate(ahead).does("checks"));
+    sets.edit(author, "main", "step 1");
+    sets.edit(members.get(2), "main", "step 1");
+    sets.cluster.awaitThat(
+        "the step is on its way", () -> SetCluster.status(author).path("coming").isObject());
+    sets.edit(ahead, "main", "step 2");
+    sets.gate(ahead).open();
+
+    sets.awaitEverywhere("main", "step 2");
+    assertThat(members).noneMatch(member -> member.warns("files-displaced"));
   }
 }

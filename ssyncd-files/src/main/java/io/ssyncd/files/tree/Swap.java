@@ -1,0 +1,70 @@
+package io.ssyncd.files.tree;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import jnr.constants.platform.Errno;
+import jnr.ffi.LastError;
+import jnr.ffi.LibraryLoader;
+import jnr.ffi.Runtime;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Replaces a file without destroying it, so that the caller can inspect what it replaced. */
+final class Swap {
+  private static final Logger log = LoggerFactory.getLogger(Swap.class);
+
+  private static final int AT_FDCWD = -100;
+  private static final int RENAME_NOREPLACE = 1;
+  private static final int RENAME_EXCHANGE = 2;
+
+  /** The target may appear and vanish between the two calls, but not for ever. */
+  private static final int MAX_ATTEMPTS = 10;
+
+  /** Public, because jnr-ffi generates a class for it. */
+  public interface LibC {
+    /** {@code man 2 renameat2}; the paths end with a zero byte. */
+    int renameat2(int fromDirectory, byte[] from, int toDirectory, byte[] to, int flags);
+  }
+
+  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
+
+  private Swap() {}
+
+  /**
+   * Renames {@code source} to {@code target} atomically. If the target existed, it is at {@code
+   * source} afterwards.
+   *
+   * @return false if nothing changed, because the file system or libc lacks the operation
+   */
+  static boolean run(Path source, Path target) throws IOException {
+    for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      int error = rename(source, target, RENAME_EXCHANGE);
+      if (error == Errno.ENOENT.intValue()) {
+        error = rename(source, target, RENAME_NOREPLACE);
+      }
+      if (error == 0) {
+        return true;
+      }
+      if (error != Errno.EEXIST.intValue()) {
+        // If the error is real, the caller's plain rename reports it.
+        log.debug("{} cannot be swapped: {}", target, Errno.valueOf(error));
+        return false;
+      }
+    }
+    throw new IOException(target.getFileName() + " is created and deleted constantly");
+  }
+
+  private static int rename(Path from, Path to, int flags) {
+    try {
+      return LIBC.renameat2(AT_FDCWD, bytes(from), AT_FDCWD, bytes(to), flags) == 0
+          ? 0
+          : LastError.getLastError(Runtime.getRuntime(LIBC));
+    } catch (UnsatisfiedLinkError e) {
+      return Errno.ENOSYS.intValue();
+    }
+  }
+
+  private static byte[] bytes(Path path) {
+    return (path.toString() + '\0').getBytes(FileNames.CHARSET);
+  }
+}

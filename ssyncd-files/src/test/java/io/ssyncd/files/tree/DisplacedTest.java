@@ -1,0 +1,255 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Merges on a real disk, and the copies of what they replace. Both hosts begin at version 7. */
+class DisplacedTest {
+  @TempDir Path dir;
+  private TestHost one;
+  private TestHost two;
+  private Manifest first;
+
+  @BeforeEach
+  void begin() throws Exception {
+    one = new TestHost(dir.resolve("one"));
+    two = new TestHost(dir.resolve("two"));
+    first = one.write("a", "1").write("b", "1").write("c", "1").collect();
+    two.take(7, first, one);
+  }
+
+  @AfterEach
+  void end() {
+    one.close();
+    two.close();
+  }
+
+  /** Returns the reported copies as "path cause content". */
+  private List<String> copies() throws IOException {
+    List<String> all = new ArrayList<>();
+    for (Displaced each : two.tree().displaced()) {
+      all.add(each.path() + " " + each.cause() + " " + two.read(each.copy()));
+    }
+    return all;
+  }
+
+  private void conflict(long version, String local) throws Exception {
+    two.write("a", local);
+    two.take(version, one.write("a", "version " + version).collect(), one);
+  }
+
+  @Test
+  void aConflictIsReportedAcrossRestartsUntilItIsDismissed() throws Exception {
+    two.write("b", "unrelated");
+    conflict(8, "mine");
+    two.open(Steps.UNHEARD);
+    assertThat(copies()).containsExactly("a CONFLICT mine");
+    assertThat(two.read("b")).isEqualTo("unrelated");
+
+    two.tree().dismiss();
+    two.open(Steps.UNHEARD);
+    assertThat(copies()).isEmpty();
+    assertThat(two.aside(8, "a")).isEqualTo("mine");
+  }
+
+  @Test
+  void aCopyIsReleasedByAVersionWithItsContentButNotByAnOlderOne() throws Exception {
+    conflict(8, "mine");
+    Manifest withIt = one.write("a", "mine").collect();
+    two.tree().releaseCopiesIn(6, withIt);
+    two.tree().releaseCopiesIn(9, one.write("a", "else").collect());
+    assertThat(copies()).hasSize(1);
+
+    assertThat(two.tree().releaseCopiesIn(10, withIt)).isTrue();
+    assertThat(copies()).isEmpty();
+    assertThat(two.tree().aside()).isEmpty();
+  }
+
+  @Test
+  void aCopyThatIsStillOpenIsNotReleased() throws Exception {
+    try (OutputStream writer =
+        Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
+      two.take(8, one.write("a", "2").collect(), one);
+      assertThat(two.tree().releaseCopiesIn(7, first)).isFalse();
+      writer.write('!');
+    }
+    assertThat(two.tree().releaseCopiesIn(7, first)).isTrue();
+    assertThat(copies()).containsExactly("a BEING_WRITTEN 1!");
+  }
+
+  /** The user writes after the switch's last look at the file, just before the rename. */
+  @ParameterizedTest
+  @CsvSource({
+    "rename,a,true",
+    "rename,a,false",
+    "delete,b,true",
+    "delete,b,false",
+    "rename,new,true"
+  })
+  void aWriteAtTheLastMomentIsPreserved(String step, String path, boolean byRename)
+      throws Exception {
+    Files.delete(one.etc.resolve("b"));
+    Manifest next = one.write("a", "2").write("new", "2").collect();
+    Path file = two.etc.resolve(path);
+    two.open(
+        what -> {
+          try {
+            if (what.equals(step + " " + path)) {
+              Path written = Files.writeString(byRename ? dir.resolve("temporary") : file, "late");
+              Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+            }
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        });
+    two.take(8, next, one);
+    assertThat(copies()).containsExactly(path + " BEING_WRITTEN late");
+    assertThat(two.names()).containsExactly("a", "c", "new");
+  }
+
+  @Test
+  void onlyDismissedCopiesArePruned() throws Exception {
+    for (int version = 8; version < 13; version++) {
+      conflict(version, "mine " + version);
+    }
+    assertThat(copies()).hasSize(5);
+    two.tree().dismiss();
+    conflict(13, "last");
+    assertThat(two.tree().aside()).hasSize(1 + two.set().keep());
+  }
+
+  @Test
+  void atTheLimitOnlyChangesThatCouldAddCopiesAreRefused() throws Exception {
+    conflict(8, "mine");
+    try (RandomAccessFile copy =
+        new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
+      copy.setLength(Aside.MAX_BYTES);
+    }
+    two.take(9, one.write("b", "2").collect(), one);
+    assertThatThrownBy(() -> conflict(10, "again"))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining("files dismiss");
+    assertThat(two.read("a")).isEqualTo("again");
+    two.tree().dismiss();
+    conflict(10, "again");
+    assertThat(copies()).containsExactly("a CONFLICT again");
+  }
+
+  @Test
+  void copiesOfAnEarlierReleaseAreNotReported() throws Exception {
+    two.write(".ssyncd/aside/5/a", "old");
+    assertThat(two.open(Steps.UNHEARD).displaced()).isEmpty();
+    assertThat(two.tree().aside()).hasSize(1);
+  }
+
+  @Test
+  void aRollBackPreservesTheAuthorsFilesAndLeavesOtherEdits() throws Exception {
+    two.tree().acknowledge(8, two.write("a", "bad").write("new", "bad").collect());
+    two.write("b", "pending");
+    two.tree().stage(7, first);
+    two.tree().switchTo(7, first, Cause.ROLLED_BACK, true);
+    assertThat(copies()).containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
+    assertThat(two.names()).containsExactly("a", "b", "c");
+    assertThat(two.read("b")).isEqualTo("pending");
+  }
+
+  @Test
+  void aPlaybookStepThatNeverSettledHereIsNoConflict() throws Exception {
+    two.write("a", "step 1").tree().observe();
+    two.write("a", "step 2");
+    two.take(8, one.write("a", "step 1").collect(), one);
+    assertThat(two.read("a")).isEqualTo("step 2");
+    assertThat(copies()).isEmpty();
+  }
+
+  @Test
+  void contentAndModeOfOneFileMerge() throws Exception {
+    Files.setAttribute(two.write("b", "mine").etc.resolve("a"), "unix:mode", 0600);
+    Files.setAttribute(one.write("a", "2").etc.resolve("b"), "unix:mode", 0640);
+    two.take(8, one.collect(), one);
+    assertThat(two.read("a") + " " + two.read("b")).isEqualTo("2 mine");
+    assertThat(Stat.of(two.etc.resolve("a")).permissions()).isEqualTo(0600);
+    assertThat(Stat.of(two.etc.resolve("b")).permissions()).isEqualTo(0640);
+  }
+
+  /** After the first rename, the rest of the deletions would pass for an ordinary edit. */
+  @Test
+  void anEmptiedDirectoryIsRefilledEvenIfTheSwitchIsInterrupted() throws Exception {
+    Files.delete(two.etc.resolve("a"));
+    Files.delete(two.etc.resolve("b"));
+    two.write("c", "foreign");
+    Manifest next = one.write("d", "1").collect();
+    failAt("rename b", next);
+
+    two.open(Steps.UNHEARD).scan(true);
+    assertThat(two.names()).containsExactly("a", "b", "c", "d");
+    assertThat(copies()).containsExactly("c EMPTIED foreign");
+  }
+
+  @Test
+  void filesOfAnUnfinishedSwitchDoNotBecomeEdits() throws Exception {
+    failAt("rename b", one.write("a", "2").write("b", "2").collect());
+    two.open(Steps.UNHEARD).switchTo(7, first);
+    assertThat(two.read("a")).isEqualTo("1");
+    assertThat(copies()).isEmpty();
+  }
+
+  private void failAt(String step, Manifest next) {
+    two.open(
+        what -> {
+          if (what.equals(step)) {
+            throw new IllegalStateException("crash");
+          }
+        });
+    assertThatThrownBy(() -> two.take(8, next, one)).hasMessage("crash");
+  }
+
+  @Test
+  void aPreservedLinkIsNotFollowedByALaterCopy() throws Exception {
+    Path outside = Files.createDirectory(dir.resolve("outside"));
+    two.link("d", outside.toString()).tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+    two.write("d/x", "mine").tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+    assertThat(outside).isEmptyDirectory();
+    assertThat(two.aside(7, "d~/x")).isEqualTo("mine");
+  }
+
+  @Test
+  void theCombinationOfAVersionAndLocalEditsIsCheckedBeforeTheReload() throws Exception {
+    assumeTrue("root".equals(System.getProperty("user.name")), "only root makes a mount namespace");
+    two.check.addAll(
+        List.of(
+            "/bin/sh",
+            "-c",
+            "cd \"$1\"; test $(cat a b | tr -d 1 | wc -c) -lt 2",
+            "check",
+            two.etc.toString()));
+    two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
+    two.open(Steps.UNHEARD);
+    two.write("b", "2").take(8, one.write("a", "2").collect(), one);
+    assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+    assertThat(dir.resolve("reloaded")).doesNotExist();
+  }
+}
