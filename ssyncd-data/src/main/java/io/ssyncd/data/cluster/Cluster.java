@@ -71,6 +71,12 @@ final class Cluster {
   void commit(String set, @Nullable Catalogue before, Catalogue next) throws IOException {
     Outcome outcome =
         Waits.result(link.propose(Bytes.of(CatalogueTable.entry(set, before, next)))).outcome();
+    if (outcome == Outcome.STALE_EPOCH) {
+      throw new IOException(
+          "The leader changed before the cluster had recorded the state of "
+              + set
+              + ". Try again.");
+    }
     if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
       throw new IOException("the log did not take the catalogue: " + outcome);
     }

@@ -396,7 +396,8 @@ final class SetLoop {
   private void look() throws IOException {
     Catalogue catalogue = cluster.started(name);
     try {
-      if (failure != null || facts.equals(DataDriver.Facts.UNKNOWN)) {
+      // An idle standby runs no other command that would reveal a missing program or disk.
+      if (liveIn == 0 || failure != null) {
         local.disk.check();
       }
       local.disk.recover(catalogue.epoch());
