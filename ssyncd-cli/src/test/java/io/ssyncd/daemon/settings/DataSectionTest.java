@@ -102,6 +102,16 @@ class DataSectionTest {
   }
 
   @Test
+  void unreplicatedNamesDirectoriesWithAllBelowThem() throws Exception {
+    Dataset set =
+        read("sets.a { zfs = t/a, copies = t/c, unreplicated = [var/cache/] }").sets().get(0);
+
+    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache")).isTrue();
+    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache/deep")).isTrue();
+    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache2")).isFalse();
+  }
+
+  @Test
   void setsNeedTls() {
     assertThatThrownBy(() -> read("enabled = false", "sets.a { zfs = t/a, copies = t/c }"))
         .hasMessageContaining(":5: ssyncd.data.sets travel by TLS alone");
@@ -135,6 +145,8 @@ class DataSectionTest {
           sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is no name
           sets.a { copies = t/c } | sets.a has either
           sets.a { zfs = t/a, btrfs = /srv/a, copies = t/c } | sets.a has either
+          sets.a { zfs = t/a, copies = t/c, unreplicated = [/srv/a/b] } | sets.a.unreplicated takes paths relative
+          sets.a { zfs = t/a, copies = t/c, unreplicated = ["../b"] } | sets.a.unreplicated takes paths relative
           sets.a { zfs = t/a } | sets.a.copies is missing
           sets.a { zfs = t/a, copies = t2/c } | sets.a.copies is not in the pool t
           sets.a { zfs = t, copies = t/c } | sets.a.zfs is the root of a pool

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.Member;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -23,6 +24,64 @@ class DataBtrfsTest extends DataStories {
     assertThat(live.warns("data-nested")).isTrue();
     data.disk(live).sh("btrfs subvolume delete www/nested").ok();
     data.awaitNothingLost();
+  }
+
+  @Test
+  void aMountBelowTheLiveSetMakesTheStandbysNotReady() {
+    Member live = data.awaitServing();
+    data.disk(live).sh("mount --mkdir -t tmpfs none www/mounted").ok();
+    data.insist(live, DataCluster.ofTheSet("data-snapshot"));
+
+    assertThat(live.ctl("status").out()).contains("www/mounted");
+    awaitOnEveryMember("lacks the subvolumes or mounts");
+
+    data.disk(live).sh("umount www/mounted; rmdir www/mounted").ok();
+    data.awaitNothingLost();
+  }
+
+  @Test
+  void aMountAtAStandbysLivePathIsKnownBeforeTheFailover() {
+    Member standby = data.other(data.awaitServing());
+    data.disk(standby).sh("mount --mkdir -t tmpfs none www; echo own > www/file").ok();
+    data.insist(standby, DataCluster.ofTheSet("data-pull"));
+
+    awaitOnEveryMember("could not go live on this member");
+    assertThat(standby.warns("data-stray")).isTrue();
+
+    data.disk(standby).sh("umount www; rmdir www").ok();
+    data.insist(standby, DataCluster.ofTheSet("data-pull"));
+    cluster.awaitThat("the warning ends", () -> !standby.warns("data-failed"));
+    data.awaitNothingLost();
+  }
+
+  /** Only the first leader's snapshots have the flag, which makes its incremental receives fail. */
+  @Test
+  void anAppendOnlyFileDoesNotStopTheFormerLeadersCopy() throws IOException {
+    Member first = data.awaitServing();
+    String file = newFile();
+    data.write(file, SMALL);
+    data.disk(first).sh("chattr +a www/" + file).ok();
+    Member second = data.other(first);
+    data.lead(second);
+    data.awaitNothingLost();
+    long before = DataCluster.pulled(first);
+
+    data.write(file, 2 * SMALL);
+
+    data.awaitNothingLost();
+    assertThat(DataCluster.pulled(first) - before).isGreaterThan(DataCluster.BULK);
+  }
+
+  private void awaitOnEveryMember(String reason) {
+    for (Member member : cluster.members()) {
+      cluster.awaitThat(
+          member.name() + " reports: " + reason,
+          () ->
+              member
+                  .status()
+                  .filter(its -> its.path("warnings").toString().contains(reason))
+                  .isPresent());
+    }
   }
 
   /** The log has it as current, and the set does not change. */

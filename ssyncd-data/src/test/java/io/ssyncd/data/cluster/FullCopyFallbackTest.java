@@ -1,0 +1,66 @@
+package io.ssyncd.data.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.data.Offer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class FullCopyFallbackTest {
+  private static final Offer OFFER =
+      new Offer() {
+        @Override
+        public List<Part> parts() {
+          return List.of(new Part("", "new", List.of("old"), Map.of()));
+        }
+
+        @Override
+        public void send(Request request, OutputStream to) {}
+      };
+
+  private final FullCopyFallback fallback = new FullCopyFallback("www");
+  private final List<String> attempts = new ArrayList<>();
+
+  private void record(Offer offer) {
+    attempts.add(offer.parts().get(0).follows("old") ? "incremental" : "full");
+  }
+
+  private void fail(int times, IOException failure) {
+    for (int i = 0; i < times; i++) {
+      assertThatThrownBy(
+              () ->
+                  fallback.pull(
+                      OFFER,
+                      offer -> {
+                        record(offer);
+                        throw failure;
+                      }))
+          .isSameAs(failure);
+    }
+  }
+
+  @Test
+  void triesAFullCopyAfterTwoFailuresAndThenAnIncrementalOneAgain() {
+    fail(4, new DataException(Reason.FAILED, "Operation not permitted"));
+
+    assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
+  }
+
+  @Test
+  void ignoresNetworkFailuresFullDisksAndFailuresBeforeASuccess() throws IOException {
+    fail(3, new IOException("Connection reset"));
+    fail(3, new DataException(Reason.FULL, "No space left on device"));
+    fail(1, new DataException(Reason.FAILED, "once"));
+    fallback.pull(OFFER, this::record);
+    fail(2, new DataException(Reason.FAILED, "twice"));
+
+    assertThat(attempts).containsOnly("incremental");
+  }
+}
