@@ -45,7 +45,7 @@ class SetsCollectorTest {
             new MemberTree("lb3", true, 40, hash, false, 0, "its check refuses it")));
   }
 
-  /** Two answers of a set are enough. */
+  /** Implements only what the collector calls. */
   private static FileSets sets(Map<String, Long> counters) {
     return (FileSets)
         Proxy.newProxyInstance(
@@ -55,6 +55,7 @@ class SetsCollectorTest {
                 switch (method.getName()) {
                   case "status" -> List.of(status());
                   case "counters" -> new TreeMap<>(counters);
+                  case "displaced" -> new TreeMap<>(Map.of("web", 2));
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }
@@ -84,6 +85,7 @@ class SetsCollectorTest {
             "ssyncd_files_equal{member=\"lb1\",set=\"web\"} 1.0",
             "ssyncd_files_equal{member=\"lb2\",set=\"web\"} 0.0",
             "ssyncd_files_equal{member=\"lb3\",set=\"web\"} 0.0",
+            "ssyncd_files_displaced{set=\"web\"} 2.0",
             "ssyncd_files_refused{reason=\"check\"} 3.0",
             "ssyncd_files_publish_seconds{} 1.5",
             "ssyncd_files_fetched_bytes{} 7.0")

@@ -218,6 +218,12 @@ class FilesAgreeTest {
       sets.awaitEverywhere(author.name() + ".pem", second);
     }
     assertThat(members).noneMatch(member -> member.warns("files-displaced"));
+
+    // The other tests replace the set with a directory that has only "main".
+    for (Member author : authors) {
+      Files.delete(sets.files(author).resolve(author.name() + ".pem"));
+      sets.awaitEverywhere(author.name() + ".pem", "");
+    }
   }
 
   /** The second step reaches one member while the first is still on its way there. */
