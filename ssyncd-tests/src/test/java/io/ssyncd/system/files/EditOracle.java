@@ -1,0 +1,253 @@
+package io.ssyncd.system.files;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.StreamSupport;
+
+/**
+ * Records the edits of one round and asserts what became of them. It uses only what an operator
+ * has: the directories and the control socket. No method waits, so the caller retries until the
+ * cluster is quiescent.
+ */
+final class EditOracle {
+  /** What the check prints when it refuses a tree. */
+  static final String REFUSAL = "both frontends use port";
+
+  /** The acceptable outcomes of a user's last write to a path. */
+  enum Outcome {
+    /** In the current version. */
+    LIVE,
+    /** In a version that every member reloaded and that a later version replaced. */
+    SUPERSEDED,
+    /** Still in place, and its member warns that it is not published. */
+    UNPUBLISHED,
+    /** In a copy that every member reports. */
+    PRESERVED
+  }
+
+  private final SetCluster sets;
+  private final List<Member> members;
+  private final long versionBefore;
+  private final List<UserEdit> edits = new ArrayList<>();
+
+  /** The cluster must be quiescent. */
+  EditOracle(SetCluster sets) throws IOException {
+    this.sets = sets;
+    this.members = sets.cluster.members();
+    this.versionBefore =
+        history(members.get(0)).stream().mapToLong(EditOracle::number).max().orElse(0);
+  }
+
+  void record(UserEdit edit) {
+    edits.add(edit);
+  }
+
+  /** The edits that no later edit on the same member replaced. */
+  List<UserEdit> lastEdits() {
+    List<UserEdit> last = new ArrayList<>();
+    for (UserEdit edit : edits) {
+      last.removeIf(earlier -> earlier.member().equals(edit.member()) && earlier.overlaps(edit));
+      last.add(edit);
+    }
+    return last;
+  }
+
+  /** Whether another member made a different change to the same path, or above or below it. */
+  private boolean isContested(UserEdit edit) {
+    List<UserEdit> overlapping = edits.stream().filter(edit::overlaps).toList();
+    return overlapping.stream().anyMatch(other -> !other.member().equals(edit.member()))
+        && !overlapping.stream().allMatch(edit::hasSameEffectAs);
+  }
+
+  long contestedPaths() {
+    return edits.stream().filter(this::isContested).map(UserEdit::path).distinct().count();
+  }
+
+  /** The versions that were proposed during this round, as a member knows them. */
+  List<JsonNode> newVersions(Member member) throws IOException {
+    return history(member).stream().filter(version -> number(version) > versionBefore).toList();
+  }
+
+  /** The members that warn that the check refuses their edits. */
+  List<Member> membersWithRefusedEdits() {
+    return sets.cluster.running().stream()
+        .filter(member -> member.status().filter(EditOracle::reportsRefusedEdits).isPresent())
+        .toList();
+  }
+
+  private static boolean reportsRefusedEdits(JsonNode status) {
+    return warnings(status, "files-unpublished").contains(REFUSAL);
+  }
+
+  /**
+   * Asserts that no version is in progress and that every member holds exactly the current one.
+   *
+   * @param refused members that may have edits on top of the current version
+   */
+  void assertConverged(List<Member> refused) throws IOException {
+    long current = number(SetCluster.status(members.get(0)).path("current"));
+    assertAtRest(current, refused);
+    List<Member> clean = members.stream().filter(member -> !refused.contains(member)).toList();
+    assertThat(clean).as("members without refused edits").isNotEmpty();
+    for (Member member : clean.subList(1, clean.size())) {
+      assertThat(sets.tree(member))
+          .as("the files of %s and %s", member.name(), clean.get(0).name())
+          .isEqualTo(sets.tree(clean.get(0)));
+    }
+    // This comes last because it makes the daemon scan, which would hide an edit that it missed.
+    assertThat(diff(clean.get(0), current)).as("differences from version %d", current).isEmpty();
+    assertAtRest(current, refused);
+  }
+
+  private void assertAtRest(long current, List<Member> refused) {
+    for (Member member : members) {
+      JsonNode status = SetCluster.status(member);
+      boolean atRest =
+          status.path("coming").isNull()
+              && number(status.path("current")) == current
+              && (status.path("equal").asBoolean() || !refused.isEmpty());
+      assertThat(atRest).as("%s is at rest at %d: %s", member.name(), current, status).isTrue();
+    }
+  }
+
+  /**
+   * Asserts that every uncontested edit took effect on all members.
+   *
+   * @param exempt members whose edits the service had a reason to reject
+   */
+  void assertUncontestedEditsAreLive(List<String> exempt) {
+    for (UserEdit edit : lastEdits()) {
+      if (!isContested(edit) && !exempt.contains(edit.member())) {
+        for (Member member : members) {
+          assertThat(isInPlace(member, edit))
+              .as("the uncontested edit [%s] is live on %s", edit, member.name())
+              .isTrue();
+        }
+      }
+    }
+  }
+
+  /** Asserts that no last write is lost, and returns the outcome of each. */
+  List<Outcome> assertNoWriteIsLost(List<Member> refused) throws IOException {
+    List<Outcome> outcomes = new ArrayList<>();
+    for (UserEdit edit : lastEdits()) {
+      if (edit.isWrite()) {
+        outcomes.add(outcomeOf(edit, refused));
+      }
+    }
+    return outcomes;
+  }
+
+  private Outcome outcomeOf(UserEdit write, List<Member> refused) throws IOException {
+    Member author = sets.cluster.member(write.member());
+    Member clean = members.stream().filter(each -> !refused.contains(each)).findFirst().get();
+    if (isInPlace(clean, write)) {
+      return Outcome.LIVE;
+    }
+    if (refused.contains(author) && isInPlace(author, write)) {
+      return Outcome.UNPUBLISHED;
+    }
+    if (wasInProvenVersion(clean, write)) {
+      return Outcome.SUPERSEDED;
+    }
+    List<String> copies = copiesOf(write);
+    assertThat(copies).as("copies of [%s], which is in no version", write).isNotEmpty();
+    for (Member member : members) {
+      ControlCall.Reply status = member.ask(ControlCall.request("status"));
+      assertThat(warnings(status.result(), "files-displaced"))
+          .as("files-displaced on %s, for [%s]", member.name(), write)
+          .containsAnyOf(copies.toArray(String[]::new));
+      assertThat(status.exit()).as("exit code of status on %s", member.name()).isEqualTo(1);
+    }
+    return Outcome.PRESERVED;
+  }
+
+  private boolean isInPlace(Member member, UserEdit edit) {
+    return edit.isWrite()
+        ? sets.text(member, edit.path()).equals(edit.content() + "\n")
+        : !Files.exists(sets.files(member).resolve(edit.path()));
+  }
+
+  /** The member lacks the content, so a version that has it shows it as a removed line. */
+  private boolean wasInProvenVersion(Member member, UserEdit write) throws IOException {
+    for (JsonNode version : newVersions(member)) {
+      if (version.path("state").asText().equals("proven")) {
+        for (JsonNode file : diff(member, number(version))) {
+          if (file.path("path").asText().equals(write.path())
+              && file.toString().contains("-" + write.content())) {
+            return true;
+          }
+        }
+      }
+    }
+    return false;
+  }
+
+  /** The paths of byte-equal copies on any member, as the daemons see them. */
+  private List<String> copiesOf(UserEdit write) throws IOException {
+    List<String> copies = new ArrayList<>();
+    for (Member member : members) {
+      Path aside = sets.files(member).resolve(".ssyncd/aside");
+      for (Path copy : Files.exists(aside) ? Kept.files(aside) : List.<Path>of()) {
+        if (Files.readString(copy).equals(write.content() + "\n")) {
+          copies.add(sets.path().resolve(sets.files(member).relativize(copy)).toString());
+        }
+      }
+    }
+    return copies;
+  }
+
+  /** Asserts that {@code status} exits with 0 on every member. */
+  void assertHealthy() throws IOException {
+    for (Member member : members) {
+      ControlCall.Reply status = member.ask(ControlCall.request("status"));
+      assertThat(status.exit())
+          .as("exit code of status on %s, with %s", member.name(), status.result().get("warnings"))
+          .isZero();
+    }
+  }
+
+  /** The warnings of a status document that have the code, as JSON text; empty if it has none. */
+  static String warnings(JsonNode status, String code) {
+    StringBuilder text = new StringBuilder();
+    for (JsonNode warning : status.path("warnings")) {
+      if (warning.path("code").asText().equals(code)) {
+        text.append(warning);
+      }
+    }
+    return text.toString();
+  }
+
+  private static List<JsonNode> history(Member member) throws IOException {
+    JsonNode versions = ask(member, request("files-history")).path("versions");
+    return StreamSupport.stream(versions.spliterator(), false).toList();
+  }
+
+  private static JsonNode diff(Member member, long version) throws IOException {
+    ObjectNode request = request("files-diff").put("of", Long.toString(version));
+    return ask(member, request.put("reveal", true)).required("files");
+  }
+
+  static ObjectNode request(String verb) {
+    return ControlCall.request(verb).put("set", SetCluster.SET);
+  }
+
+  private static JsonNode ask(Member member, ObjectNode request) throws IOException {
+    ControlCall.Reply reply = member.ask(request);
+    assertThat(reply.error()).as("the error of %s on %s", request, member.name()).isNull();
+    return reply.result();
+  }
+
+  private static long number(JsonNode version) {
+    return version.path("number").asLong();
+  }
+}
