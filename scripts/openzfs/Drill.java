@@ -24,8 +24,9 @@ final class Drill {
       " -o encryption=on -o keyformat=raw -o keylocation=file:///root/key ";
 
   private final String top;
-  private final DataDriver a;
+  private DataDriver a;
   private final DataDriver b;
+  private Step duringStream = () -> {};
   private GenerationName last;
   private long sent;
 
@@ -274,7 +275,228 @@ final class Drill {
     }
   }
 
+  /** All members lose power, and the former leader hands over its last generation. */
+  void intentLogAtRelease() throws Exception {
+    sh("zfs create $A/www/child");
+    crashAfterFsync("/$A/www/child");
+    a.takeDown(1);
+    copy(a, b, MB);
+    a.shelve(1);
+    b.prepare(last, 1);
+    b.goLive(1);
+    is("the fsynced file", sh("cat /$B/www/child/logged"), "acknowledged");
+  }
+
+  /** The leader alone crashes, and returns after another member has gone live. */
+  void intentLogAtReturn() throws Exception {
+    crashAfterFsync("/$A/www");
+    GenerationName common = last;
+    b.prepare(common, 1);
+    b.goLive(1);
+    a.takeDown(1);
+    GenerationName retired = new GenerationName(0, common.number() + 1);
+    boolean changed = a.snapshot(retired, common) > 0;
+    if (!changed) {
+      a.prune(Set.of(retired), Set.of());
+    }
+    a.shelve(1);
+    if (changed) {
+      a.rewind(common, 1);
+    }
+    copy(b, a, MB);
+    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    is("the fsynced file", readAside("$A/copies/www.lost-1", "logged"), "acknowledged");
+  }
+
+  /** Release 1.0.0 shelved a set with its log. A plain receive would free that log. */
+  void intentLogOfCopy() throws Exception {
+    crashAfterFsync("/$A/www");
+    sh("zfs rename $A/www $A/copies/www");
+    b.prepare(last, 1);
+    b.goLive(1);
+    copy(b, a, MB);
+    is("set aside", a.facts().aside(), List.of("www.lost-1"));
+    is("the fsynced file", readAside("$A/copies/www.lost-1", "logged"), "acknowledged");
+  }
+
+  /** The daemon was killed while it had the set mounted for a replay. */
+  void interruptedReplay() throws Exception {
+    sh("echo 1 >/$A/www/f");
+    snapshot(a);
+    a.takeDown(1);
+    sh("d=$(mktemp -d /tmp/ssyncd-replay-XXXX)/mnt; mkdir $d; mount -cit zfs -o ro $A/www $d");
+    a = open("a/" + top);
+    a.goLive(1);
+    is("mounted at", sh("findmnt -no target -S $A/www"), "/a/" + top + "/www");
+  }
+
+  /** Another tool takes a recursive snapshot during every stream, also during resumed ones. */
+  void snapshotsDuringReceive() throws Exception {
+    copy(a, b, MB);
+    sh("zfs snapshot -r $B@before");
+    duringStream = () -> sh("zfs snapshot -r b@auto" + System.nanoTime());
+    write("$A/www/f", 3);
+    copy(a, b, 4 * MB);
+    write("$A/www/g", 4);
+    snapshot(a);
+    cut(a, b, 3 * MB);
+    pull(a, b, 3 * MB);
+    sh("zfs create $A/www/child");
+    write("$A/www/child/f", 2);
+    write("$A/www/h", 2);
+    copy(a, b, 5 * MB);
+    sh("zfs list $B/copies/www@before");
+    is("set aside", b.facts().aside(), List.of());
+    handOver(a, b);
+  }
+
+  /** A snapshot with a hold cannot be destroyed, so the transfer fails and names it. */
+  void heldSnapshotDuringReceive() throws Exception {
+    copy(a, b, MB);
+    write("$A/www/f", 3);
+    duringStream = () -> sh("zfs snapshot $B/copies/www@held; zfs hold x $B/copies/www@held");
+    fails(Reason.FAILED, () -> copy(a, b, 4 * MB));
+    duringStream = () -> {};
+    pull(a, b, 8 * MB);
+    sh("zfs list $B/copies/www@held");
+    is("set aside", b.facts().aside(), List.of());
+  }
+
+  void hostProperties() throws Exception {
+    String get = "zfs get -Hpo value,source quota,refquota,reservation,sync,snapdir,my:backup ";
+    sh("zfs create $A/www/child");
+    sh("zfs set quota=200M refquota=100M reservation=20M sync=always snapdir=visible $A/www");
+    sh("zfs set 'my:backup=two words' $A/www/child");
+    String before = sh(get + "$A/www $A/www/child");
+    String ofCopy = get + "$A/copies/www $A/copies/www/child";
+    copy(a, b, MB);
+    GenerationName common = last;
+    b.prepare(common, 1);
+    b.goLive(1);
+    sh("echo 1 >/$A/www/alone");
+    a.takeDown(1);
+    snapshot(a);
+    a.shelve(1);
+    a.rewind(common, 1);
+    is("after a rewind", sh(ofCopy), before);
+    is("reserved twice", sh("zfs get -Hpo value reservation $A/copies/www.lost-1"), "0");
+
+    last = new GenerationName(1, last.number() + 1);
+    b.snapshot(last, common);
+    b.prune(Set.of(common), Set.of());
+    pull(b, a, MB);
+    is("after a full copy", sh(ofCopy), before);
+
+    a.rewind(null, 1);
+    pull(b, a, MB);
+    is("after the whole copy was set aside", sh(ofCopy), before);
+  }
+
+  void filesAtMountPoint() throws Exception {
+    sh("zfs create -o mountpoint=/mnt/$A/child $A/www/child");
+    copy(a, b, MB);
+    a.takeDown(1);
+    a.shelve(1);
+    sh("mkdir -p /$B/www /mnt/$A/child; echo 1 >/$B/www/here; echo 2 >/mnt/$A/child/late");
+    DataDriver.Facts before = b.facts();
+    b.prepare(last, 1);
+    b.goLive(1);
+    is("set aside", b.facts().aside(), List.of("www.lost-1", "www.lost-1-2"));
+    is("reported", before.strays(), List.of("/b/" + top + "/www", "/mnt/a/" + top + "/child"));
+    is("kept", sh("cat /$B/.www.lost-1/here /mnt/$A/.www.lost-1-2/late"), "1\n2");
+    is("listed", b.drop("www.lost-1", true).contains("/b/" + top + "/.www.lost-1"), true);
+    b.drop("www.lost-1", false);
+    sh("test ! -e /$B/.www.lost-1");
+    is("left", b.facts().aside(), List.of("www.lost-1-2"));
+  }
+
+  void dryRun() throws Exception {
+    copy(a, b, MB);
+    sh("zfs snapshot $B/copies/www@mine");
+    b.rewind(null, 1);
+    String lost = "b/" + top + "/copies/www.lost-1";
+    is(
+        "listed",
+        b.drop("www.lost-1", true),
+        List.of(lost, lost + "@" + last.snapshot(), lost + "@mine"));
+  }
+
+  /** A child is ahead of the whole generation, and an operator has written into it. */
+  void writtenBeforeRollback() throws Exception {
+    sh("zfs create $A/www/child");
+    copy(a, b, MB);
+    GenerationName whole = last;
+    write("$A/www/f", 2);
+    snapshot(a);
+    cut(a, b, MB);
+    writeInto("$B/copies/www/child");
+    b.prepare(whole, 1);
+    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    is("kept", readAside("$B/copies/www.lost-1/child", "by-hand"), "1");
+  }
+
+  void writtenBeforeDeletion() throws Exception {
+    sh("zfs create $A/www/child");
+    copy(a, b, MB);
+    GenerationName first = last;
+    writeInto("$B/copies/www/child");
+    sh("zfs destroy -r $A/www/child");
+    copy(a, b, MB);
+    b.prune(Set.of(first), Set.of());
+    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+    is("kept", readAside("$B/copies/www.lost-1", "by-hand"), "1");
+  }
+
+  void foreignMounts() throws Exception {
+    copy(a, b, MB);
+    sh("mkdir -p /$A/www/cache /$B/www; ls /$A/www/.zfs/snapshot/" + last.snapshot() + "/.");
+    sh("mount -t tmpfs none /$A/www/cache; mount -t tmpfs none /$B/www; touch /$B/www/f");
+    is("unreplicated", a.facts().unreplicated(), List.of("/a/" + top + "/www/cache"));
+    is("obstacles", b.facts().obstacles().size(), 1);
+    fails(Reason.REFUSED, () -> b.prepare(last, 1));
+    sh("umount /$A/www/cache /$B/www");
+    is("obstacles", b.facts().obstacles(), List.of());
+    handOver(a, b);
+  }
+
   // -- steps --
+
+  /**
+   * Replicates a generation, then leaves pool a as a power cut would, with the file {@code logged}
+   * only in an intent log. The pool's file is copied while its transaction group is still open.
+   */
+  private void crashAfterFsync(String directory) throws Exception {
+    // The first fsync creates the log, and waits for a transaction group to do so.
+    sh("echo 1 | dd of=" + directory + "/first conv=fsync; zpool sync a");
+    copy(a, b, MB);
+    sh(
+        """
+        timeout=/sys/module/zfs/parameters/zfs_txg_timeout
+        usual=$(cat $timeout); trap 'echo $usual >$timeout' EXIT
+        echo 600 >$timeout; zpool sync a
+        echo acknowledged | dd of=%s/logged conv=fsync
+        cp --sparse=always /a.img /crashed.img
+        zpool export a; mv /crashed.img /a.img; zpool import -f -d /a.img a
+        """
+            .formatted(directory));
+    a = open("a/" + top);
+    String crashed = directory.substring(1) + "@crashed";
+    String send = "zfs send -i @" + last.snapshot() + " " + crashed;
+    is(
+        "the length of a stream without the log",
+        sh("zfs snapshot " + crashed + "; " + send + " | wc -c; zfs destroy " + crashed),
+        "624");
+  }
+
+  private void writeInto(String dataset) throws Exception {
+    sh("zfs set readonly=off mountpoint=/$B/look " + dataset + "; zfs mount " + dataset);
+    sh("echo 1 >/$B/look/by-hand; zfs unmount " + dataset);
+  }
+
+  private String readAside(String dataset, String file) throws Exception {
+    sh("zfs set mountpoint=/$A/lost " + dataset + "; zfs mount " + dataset);
+    return sh("cat /$A/lost/" + file);
+  }
 
   private static DataDriver open(String top) throws IOException {
     DataDriver driver =
@@ -323,8 +545,19 @@ final class Drill {
 
   private OutputStream breaking(OutputStream into, long mostBytes) {
     return new FilterOutputStream(into) {
+      private long written;
+
       @Override
       public void write(byte[] bytes, int from, int length) throws IOException {
+        // This is more than a pipe holds, so the receive has begun.
+        if (written < MB / 2 && written + length >= MB / 2) {
+          try {
+            duringStream.run();
+          } catch (Exception e) {
+            throw new AssertionError(e);
+          }
+        }
+        written += length;
         sent += length;
         if (sent > mostBytes) {
           throw new IOException("the line breaks after " + mostBytes + " bytes");

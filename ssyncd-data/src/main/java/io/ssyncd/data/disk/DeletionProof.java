@@ -61,6 +61,11 @@ final class DeletionProof {
     return new DeletionProof(subject, List.of());
   }
 
+  /** A ZFS bookmark records a point in time and holds no data. */
+  static DeletionProof bookmark(String name) {
+    return new DeletionProof(name, List.of()).unless(!name.contains("#"), "it is not a bookmark");
+  }
+
   /** Adds a reason to keep the data if the condition is true. */
   DeletionProof unless(boolean condition, String doubt) {
     return condition ? unless(List.of(doubt)) : this;

@@ -52,7 +52,10 @@ class Program {
                           + " source subvol")));
 
   /** The commands that can destroy data. Only {@link #destroy} runs them. */
-  private static final Pattern DESTRUCTIVE = Pattern.compile("subvolume delete .*", Pattern.DOTALL);
+  private static final Pattern DESTRUCTIVE =
+      Pattern.compile(
+          "(subvolume delete|destroy|rollback) .*|(receive|recv)( -\\w+)* -\\w*[AF].*",
+          Pattern.DOTALL);
 
   final Listings listings = new Listings();
   private final List<String> command;
@@ -137,6 +140,7 @@ class Program {
   }
 
   <T> T read(List<String> arguments, Reader<T> reader) throws IOException {
+    requireHarmless(arguments);
     try (Run run = new Run(arguments)) {
       T read = reader.read(run.process.getInputStream());
       run.awaitSuccess();

@@ -8,7 +8,6 @@ import io.ssyncd.data.Offer;
 import io.ssyncd.data.Snapshot;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -22,21 +21,24 @@ import org.jspecify.annotations.Nullable;
 
 /** A set that is a ZFS dataset with all below it: one tree, renamed from copy to live and back. */
 final class ZfsDriver implements DataDriver {
-  /** A stream of a begin and an end record alone. */
-  private static final long EMPTY_STREAM = 624;
-
-  /** Less than this may be ZFS's own bookkeeping. */
-  private static final long SURELY_CHANGED = 1 << 20;
-
   private static final Comparator<ZfsPart> MOUNT_ORDER =
       Comparator.comparing(part -> part.value("mountpoint"));
 
+  private final Dataset set;
   private final ZfsPool pool;
   private final Program zfs;
   private final ZfsLayout layout;
 
+  /** The latest snapshot that this driver took, if it equals its base; else null. */
+  private ZfsPruning.@Nullable Duplicate duplicate;
+
   ZfsDriver(Dataset set, Program zfs) {
-    this.pool = new ZfsPool(set, zfs);
+    this(set, zfs, ZfsMountTable.OWN);
+  }
+
+  ZfsDriver(Dataset set, Program zfs, ZfsMountTable mounts) {
+    this.set = set;
+    this.pool = new ZfsPool(set, zfs, mounts);
     this.zfs = zfs;
     this.layout = new ZfsLayout(pool);
   }
@@ -53,8 +55,8 @@ final class ZfsDriver implements DataDriver {
           "no other program would see what the daemon mounts: its unit needs data-zfs.conf,"
               + " and no ReadWritePaths in another drop-in");
     }
-    String above = parent(pool.live);
-    for (String needed : List.of(above, parent(pool.copies))) {
+    String above = ZfsPool.parent(pool.live);
+    for (String needed : List.of(above, ZfsPool.parent(pool.copies))) {
       if (!pool.exists(needed)) {
         throw DataException.refused(needed + " does not exist: is its pool imported?");
       }
@@ -66,7 +68,7 @@ final class ZfsDriver implements DataDriver {
     }
     if (pool.isOpenZfs()
         && !pool.get("encryptionroot", pool.exists(pool.live) ? pool.live : above)
-            .equals(pool.get("encryptionroot", made ? pool.copies : parent(pool.copies)))) {
+            .equals(pool.get("encryptionroot", made ? pool.copies : ZfsPool.parent(pool.copies)))) {
       throw DataException.refused(
           pool.live + " and " + pool.copies + " are not below one encryption root");
     }
@@ -77,6 +79,7 @@ final class ZfsDriver implements DataDriver {
     if (pool.names().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
+    pool.intentLogs.unmountLeftovers();
     layout.finish(epoch);
   }
 
@@ -87,7 +90,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public List<Snapshot> snapshots() throws IOException {
-    List<ZfsPart> tree = tree();
+    List<ZfsPart> tree = pool.set();
     List<Snapshot> all = new ArrayList<>();
     for (Mark top : tree.isEmpty() ? List.<Mark>of() : tree.get(0).ours()) {
       GenerationName name = top.generation().orElseThrow();
@@ -109,7 +112,10 @@ final class ZfsDriver implements DataDriver {
   @Override
   public String adopt(long epoch) throws IOException {
     String guid = liveParts().get(0).guid();
-    rewind(null, epoch);
+    ZfsPull.dropPartial(pool, epoch);
+    if (pool.exists(pool.copy)) {
+      pool.setAside(pool.copy, epoch);
+    }
     return guid;
   }
 
@@ -135,34 +141,31 @@ final class ZfsDriver implements DataDriver {
   public long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
     List<ZfsPart> parts = liveParts();
     mountByUsAlone(parts);
+    duplicate = null;
     zfs.run("snapshot", "-r", pool.live + "@" + name.snapshot());
     long bytes = 0;
     for (ZfsPart part : parts) {
       bytes +=
           base == null || part.snapshot(base).isEmpty()
               ? Long.parseLong(pool.get("referenced", part.at(name)))
-              : difference(part, base, name);
+              : pool.difference(part.at(base), part.at(name));
+    }
+    if (bytes == 0 && base != null) {
+      duplicate = new ZfsPruning.Duplicate(name, base);
     }
     return bytes;
-  }
-
-  private long difference(ZfsPart part, GenerationName base, GenerationName name)
-      throws IOException {
-    if (pool.isOpenZfs()) {
-      long written = Long.parseLong(pool.get("written@" + base.snapshot(), part.at(name)));
-      if (written == 0 || written > SURELY_CHANGED) {
-        return written;
-      }
-    }
-    return zfs.copy(
-            List.of("send", "-i", part.at(base), part.at(name)), OutputStream.nullOutputStream())
-        - EMPTY_STREAM;
   }
 
   @Override
   public void takeDown(long epoch) throws IOException {
     List<ZfsPart> parts = pool.tree(pool.live);
     mountByUsAlone(parts);
+    boolean stranger = pool.exists(pool.copy); // The set is there, so this is another.
+    if (!stranger) {
+      for (ZfsPart part : parts) { // The last snapshot must have all that fsync acknowledged.
+        pool.intentLogs.replay(part);
+      }
+    }
     Deque<ZfsPart> unmounted = new ArrayDeque<>();
     try {
       for (ZfsPart part :
@@ -176,7 +179,7 @@ final class ZfsDriver implements DataDriver {
       }
       throw e;
     }
-    if (pool.exists(pool.copy)) { // the set is there: this is another
+    if (stranger) {
       pool.setAside(pool.live, epoch);
     }
   }
@@ -188,29 +191,28 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
-    ZfsPull.dropPartial(pool);
+    ZfsPull.dropPartial(pool, epoch);
     if (to != null) {
       layout.rewind(to, epoch);
     } else if (pool.exists(pool.copy)) {
-      pool.setAside(pool.copy, epoch);
+      layout.setCopyAside(epoch);
     }
   }
 
   @Override
   public String prepare(GenerationName newest, long epoch) throws IOException {
     pool.listAnew();
-    ZfsPull.dropPartial(pool);
+    ZfsPull.dropPartial(pool, epoch);
     for (ZfsPart part : pool.tree(pool.copy)) {
-      List<Mark> ahead = part.snapshot(newest).map(part::after).orElse(List.of());
-      long ours = ahead.stream().filter(each -> each.generation().isPresent()).count();
-      if (ours > 0 && ours < ahead.size()) { // a rollback would destroy snapshots of others
+      Mark whole = part.snapshot(newest).orElse(null);
+      if (whole != null
+          && part.after(whole).stream().anyMatch(each -> each.generation().isPresent())
+          && !new ZfsDeletion(pool).rollBack(part.name(), whole)) {
         layout.rewind(newest, epoch);
         break;
       }
-      if (ours > 0) {
-        zfs.run("rollback", "-r", part.at(newest));
-      }
     }
+    new ZfsMountPoints(set, pool).clear(epoch); // If that fails, the catalogue is still unchanged.
     String guid = pool.guid(pool.copy);
     if (guid == null) {
       throw new IOException(pool.copy + " is gone");
@@ -222,7 +224,10 @@ final class ZfsDriver implements DataDriver {
   public void goLive(long epoch) throws IOException {
     if (pool.exists(pool.copy)) {
       takeDownStranger(epoch);
+      new ZfsMountPoints(set, pool).clear(epoch);
       zfs.run("rename", pool.copy, pool.live);
+    } else if (!unmounted().isEmpty()) {
+      new ZfsMountPoints(set, pool).clear(epoch);
     }
     for (ZfsPart part : unmounted()) {
       zfs.run("mount", part.name());
@@ -247,7 +252,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public Offer offer(GenerationName name) throws IOException {
-    return new ZfsOffer(pool, name, tree());
+    return new ZfsOffer(pool, name, pool.set());
   }
 
   @Override
@@ -257,45 +262,28 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException {
-    new ZfsPruning(pool, tree()).run(gone, bases);
+    pool.listAnew();
+    new ZfsPruning(pool, snapshots(), duplicate).run(gone, bases);
   }
 
   @Override
   public Facts facts() throws IOException {
     List<String> space = pool.listing("get", "-Hp", "-o", "value", "available,used", pool.name());
     long free = Long.parseLong(space.get(0));
-    List<String> aside = new ArrayList<>();
-    for (String name : pool.names()) {
-      if (pool.aside.matches(name)
-          && !(pool.aside.isGone(name)
-              && ZfsPruning.isAllOurs(pool.tree(pool.copies + "/" + name)))) {
-        aside.add(name);
-      }
-    }
+    ZfsMountPoints points = new ZfsMountPoints(set, pool);
     return new Facts(
         free,
         free + Long.parseLong(space.get(1)),
-        aside,
-        List.of(),
+        new ZfsAside(pool).names(),
+        points.unreplicated(),
         pool.isOpenZfs(),
-        List.of(),
-        List.of());
+        points.strays(),
+        points.obstacles());
   }
 
   @Override
   public List<String> drop(String aside, boolean dryRun) throws IOException {
-    String top = pool.copies + "/" + aside;
-    List<String> all = pool.tree(top).stream().map(ZfsPart::name).toList();
-    if (!dryRun) {
-      zfs.run("destroy", "-r", top);
-    }
-    return all;
-  }
-
-  /** The set, wherever it is. */
-  private List<ZfsPart> tree() throws IOException {
-    List<ZfsPart> copy = pool.tree(pool.copy);
-    return copy.isEmpty() ? pool.tree(pool.live) : copy;
+    return new ZfsAside(pool).drop(aside, dryRun);
   }
 
   /** Refuses what could not be copied. */
@@ -328,9 +316,5 @@ final class ZfsDriver implements DataDriver {
         zfs.run("set", "canmount=noauto", part.name());
       }
     }
-  }
-
-  private static String parent(String dataset) {
-    return dataset.replaceFirst("/[^/]*$", "");
   }
 }

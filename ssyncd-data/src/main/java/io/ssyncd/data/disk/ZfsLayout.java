@@ -13,19 +13,31 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Changes of a copy that take many commands. Each is first written down in the pool itself, by one
  * command, and {@link #finish} carries it out from there: at once, or after a crash.
  */
 final class ZfsLayout {
+  private static final Logger log = LoggerFactory.getLogger(ZfsLayout.class);
+
+  /** Of a whole copy that was set aside: {@link #LATEST} or {@link #EARLIER}. */
+  private static final String REPLACED = "ssyncd:replaced";
+
+  private static final String LATEST = "latest";
+  private static final String EARLIER = "earlier";
+
   private final ZfsPool pool;
+  private final ZfsDeletion deletion;
   private final Program zfs;
   private final String rewinding;
 
   ZfsLayout(ZfsPool pool) {
     this.pool = pool;
     this.zfs = pool.zfs;
+    this.deletion = new ZfsDeletion(pool);
     this.rewinding = pool.copy + ".to-";
   }
 
@@ -33,6 +45,37 @@ final class ZfsLayout {
   void rewind(GenerationName to, long epoch) throws IOException {
     zfs.run("rename", pool.copy, rewinding + to.snapshot());
     finish(epoch);
+  }
+
+  /** Sets the whole copy aside, and marks it as the {@link #predecessor} of the next one. */
+  void setCopyAside(long epoch) throws IOException {
+    for (String earlier : replacedCopies()) {
+      zfs.run("set", REPLACED + "=" + EARLIER, earlier);
+    }
+    zfs.run("set", REPLACED + "=" + LATEST, pool.copy);
+    pool.setAside(pool.copy, epoch);
+  }
+
+  /** Returns the whole copies that were set aside and have not been dropped. */
+  List<String> replacedCopies() throws IOException {
+    List<String> replaced = new ArrayList<>();
+    for (String name : pool.names()) {
+      String dataset = pool.copies + "/" + name;
+      if (pool.aside.matches(name) && !pool.get(REPLACED, dataset).equals("-")) {
+        replaced.add(dataset);
+      }
+    }
+    return replaced;
+  }
+
+  /** Returns the parts of the copy that was last set aside as a whole; empty if there is none. */
+  List<ZfsPart> predecessor() throws IOException {
+    for (String dataset : replacedCopies()) {
+      if (pool.get(REPLACED, dataset).equals(LATEST)) {
+        return pool.tree(dataset);
+      }
+    }
+    return List.of();
   }
 
   /**
@@ -62,6 +105,7 @@ final class ZfsLayout {
         if (complete.isPresent()) {
           moveOut(complete.get(), epoch);
           moveIn(complete.get());
+          deletion.discardIncoming(epoch);
         }
       }
     }
@@ -81,6 +125,11 @@ final class ZfsLayout {
         zfs.run(command);
       }
       zfs.run("promote", clone);
+    }
+    for (ZfsPart part : pool.tree(old)) {
+      if (pool.exists(pool.copy + part.path())) {
+        new ZfsHostProperties(zfs).handOver(part.name(), pool.copy + part.path());
+      }
     }
   }
 
@@ -104,11 +153,24 @@ final class ZfsLayout {
       if (!strangers.contains(part.name())) {
         zfs.run("rename", part.name(), pool.incoming + "/" + part.guid());
       } else if (part.path().isEmpty()) {
-        pool.setAside(part.name(), epoch);
+        setCopyAside(epoch);
       } else if (!strangers.contains(parent(part))) {
-        zfs.run("rename", part.name(), pool.copies + "/" + pool.aside.gone(epoch, pool.names()));
+        retire(part, epoch);
       }
     }
+  }
+
+  /** A part that the live set has no more waits for retention, unless it has data of its own. */
+  private void retire(ZfsPart top, long epoch) throws IOException {
+    for (ZfsPart part : pool.tree(top.name())) {
+      List<String> changes = deletion.changes(part);
+      if (!changes.isEmpty()) {
+        log.warn("{} is set aside, because {}.", top.name(), String.join(", and ", changes));
+        pool.setAside(top.name(), epoch);
+        return;
+      }
+    }
+    zfs.run("rename", top.name(), pool.copies + "/" + pool.aside.gone(epoch, pool.names()));
   }
 
   private void moveIn(GenerationName name) throws IOException {
@@ -119,7 +181,6 @@ final class ZfsLayout {
     for (Map.Entry<String, String> part : byPlace.entrySet()) {
       zfs.run("rename", part.getValue(), pool.copy + part.getKey());
     }
-    zfs.run("destroy", "-r", pool.incoming);
   }
 
   private static String parent(ZfsPart part) {

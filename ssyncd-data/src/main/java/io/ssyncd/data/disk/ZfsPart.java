@@ -45,8 +45,9 @@ record ZfsPart(
    *
    * @param name in full, such as {@code tank/www@ssyncd-7-812}
    * @param place where its dataset belongs in this generation, see {@link ZfsLayout}
+   * @param held whether it has a {@code zfs hold}
    */
-  record Mark(String name, String guid, long transaction, @Nullable String place) {
+  record Mark(String name, String guid, long transaction, @Nullable String place, boolean held) {
     /** Empty for those of others. */
     Optional<GenerationName> generation() {
       return GenerationName.ofSnapshot(

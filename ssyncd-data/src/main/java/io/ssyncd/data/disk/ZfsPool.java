@@ -4,6 +4,7 @@ import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -14,6 +15,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +38,15 @@ final class ZfsPool {
   /** Of {@link #incoming}: the generation of which all parts have come. */
   static final String COMPLETE = "ssyncd:complete";
 
+  /** The name of a snapshot that exists only for a comparison. No listing includes it. */
+  static final String PROBE = "ssyncd-probe";
+
+  /** The length of a stream that has only a begin and an end record. */
+  private static final long EMPTY_STREAM = 624;
+
+  /** Fewer written bytes than this may be ZFS's own bookkeeping. */
+  private static final long SURELY_CHANGED = 1 << 20;
+
   private static final Logger log = LoggerFactory.getLogger(ZfsPool.class);
 
   final Program zfs;
@@ -44,15 +55,30 @@ final class ZfsPool {
   final String copy;
   final String incoming;
   final Aside aside;
+  final ZfsMountTable mounts;
+  final ZfsIntentLogs intentLogs;
   private volatile @Nullable Boolean openZfs;
 
-  ZfsPool(Dataset set, Program zfs) {
+  ZfsPool(Dataset set, Program zfs, ZfsMountTable mounts) {
+    this.mounts = mounts;
     this.zfs = zfs;
     this.live = set.live();
     this.copies = set.copies();
     this.copy = copies + "/" + set.name();
     this.incoming = copy + ".incoming";
     this.aside = new Aside(set.name());
+    this.intentLogs = new ZfsIntentLogs(this);
+  }
+
+  static String parent(String dataset) {
+    return dataset.replaceFirst("/[^/]*$", "");
+  }
+
+  /** Returns whether a dataset belongs to the live set, its copy or what it has set aside. */
+  boolean isOfSet(String dataset) {
+    return (dataset + "/").startsWith(live + "/")
+        || (dataset + "/").startsWith(copy + "/")
+        || dataset.startsWith(copy + ".");
   }
 
   String name() {
@@ -104,12 +130,52 @@ final class ZfsPool {
   }
 
   void setAside(String dataset, long epoch) throws IOException {
-    zfs.run("rename", dataset, copies + "/" + aside.lost(epoch, names()));
+    zfs.run("rename", dataset, copies + "/" + aside.lost(epoch, takenNames()));
+  }
+
+  /** Returns {@link #names} and the names of the snapshots that {@link ZfsAside} keeps. */
+  List<String> takenNames() throws IOException {
+    Stream<String> snapshots =
+        set().stream()
+            .flatMap(part -> part.snapshots().stream())
+            .map(each -> each.name().substring(each.name().indexOf('@') + 1))
+            .filter(aside::matches);
+    return Stream.concat(names().stream(), snapshots).distinct().toList();
+  }
+
+  /** Returns the parts of the copy, or of the live set if there is no copy. */
+  List<ZfsPart> set() throws IOException {
+    List<ZfsPart> parts = tree(copy);
+    return parts.isEmpty() ? tree(live) : parts;
+  }
+
+  /** Returns the snapshots in the pool that have clones. */
+  Set<String> origins() throws IOException {
+    return new HashSet<>(listing("list", "-Hr", "-t", "filesystem", "-o", "origin", name()));
+  }
+
+  /** Returns the bytes written to a dataset or snapshot since a snapshot. OpenZFS only. */
+  long written(String since, String of) throws IOException {
+    return Long.parseLong(get("written" + since.substring(since.indexOf('@')), of));
+  }
+
+  /** Returns about how many bytes two snapshots differ by; 0 only if they are the same. */
+  long difference(String older, String newer) throws IOException {
+    List<String> send = new ArrayList<>(List.of("send", "-i", older, newer));
+    if (isOpenZfs()) {
+      long written = written(older, newer);
+      if (written == 0 || written > SURELY_CHANGED) {
+        return written;
+      }
+      send.add(1, "-L"); // OpenZFS 2.3 requires it once large_microzap is active.
+    }
+    return zfs.copy(send, OutputStream.nullOutputStream()) - EMPTY_STREAM;
   }
 
   /** A dataset and all below it, parents first; empty if there is none. */
   List<ZfsPart> tree(String top) throws IOException {
-    List<String> get = new ArrayList<>(List.of("get", "-Hpr", "guid,createtxg," + PLACE, top));
+    List<String> get =
+        new ArrayList<>(List.of("get", "-Hpr", "guid,createtxg,userrefs," + PLACE, top));
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
@@ -123,7 +189,7 @@ final class ZfsPool {
     wanted.addAll(ZfsPart.CARRIED);
     if (isOpenZfs()) {
       wanted.addAll(ZfsPart.CARRIED_BY_OPENZFS);
-      wanted.addAll(List.of("receive_resume_token", "encryptionroot"));
+      wanted.addAll(List.of("receive_resume_token", "encryptionroot", "keystatus"));
     }
     List<String> describe = new ArrayList<>(List.of("get", "-Hp", String.join(",", wanted)));
     describe.addAll(datasets);
@@ -177,8 +243,10 @@ final class ZfsPool {
                       name,
                       its.required("guid"),
                       Long.parseLong(its.required("createtxg")),
-                      place == null ? null : place.substring(1)));
+                      place == null ? null : place.substring(1),
+                      !its.values().getOrDefault("userrefs", "0").equals("0")));
             });
+    marks.removeIf(each -> each.name().endsWith("@" + PROBE));
     marks.sort(Comparator.comparingLong(Mark::transaction));
     return marks;
   }

@@ -2,14 +2,17 @@ package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.Snapshot;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,15 +22,22 @@ final class ZfsPruning {
 
   private final ZfsPool pool;
   private final List<ZfsPart> tree;
+  private final List<Snapshot> held;
+  private final @Nullable Duplicate duplicate;
 
   /** Snapshots that have clones, such as what was set aside. */
   private final Set<String> origins;
 
-  ZfsPruning(ZfsPool pool, List<ZfsPart> tree) throws IOException {
+  /** A snapshot of the live set that was found to equal its base. */
+  record Duplicate(GenerationName name, GenerationName base) {}
+
+  /** The caller has just discarded the pool's listings, so that all proofs use fresh ones. */
+  ZfsPruning(ZfsPool pool, List<Snapshot> held, @Nullable Duplicate duplicate) throws IOException {
     this.pool = pool;
-    this.tree = tree;
-    this.origins =
-        new HashSet<>(pool.listing("list", "-Hr", "-t", "filesystem", "-o", "origin", pool.name()));
+    this.tree = pool.set();
+    this.held = held;
+    this.duplicate = duplicate;
+    this.origins = pool.origins();
   }
 
   /** See {@link io.ssyncd.data.DataDriver#prune}. */
@@ -38,15 +48,22 @@ final class ZfsPruning {
     Set<GenerationName> kept = generations(tree.subList(0, 1));
     kept.removeAll(gone);
     long newest = kept.stream().mapToLong(GenerationName::number).max().orElse(0);
-    for (GenerationName name : generations(tree)) {
+    List<GenerationName> oldestFirst = new ArrayList<>(generations(tree));
+    oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
+    for (GenerationName name : oldestFirst) {
       // Also what only some parts have, of a pull that a later one has overtaken.
       if (gone.contains(name) || (!kept.contains(name) && name.number() < newest)) {
-        destroy(name, bases.contains(name) && pool.isOpenZfs());
+        DeletionProof proof = proof(name);
+        if (proof.holds()) {
+          destroy(name, proof, bases.contains(name) && pool.isOpenZfs());
+        } else {
+          new ZfsAside(pool).keepSnapshots(tree, name, proof);
+        }
       }
     }
     for (Mark bookmark : tree.stream().flatMap(part -> part.bookmarks().stream()).toList()) {
       if (bookmark.generation().filter(name -> !bases.contains(name)).isPresent()) {
-        pool.zfs.run("destroy", bookmark.name());
+        pool.zfs.destroy(DeletionProof.bookmark(bookmark.name()), "destroy", bookmark.name());
       }
     }
     for (String name : pool.names().stream().filter(pool.aside::isGone).toList()) {
@@ -57,8 +74,49 @@ final class ZfsPruning {
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
-        destroyUnlessHeld(pool.copies + "/" + name);
+        destroyDeleted(deleted);
       }
+    }
+  }
+
+  private DeletionProof proof(GenerationName name) {
+    if (duplicate != null && duplicate.name().equals(name)) {
+      GenerationName base = duplicate.base();
+      return DeletionProof.duplicate(
+          name.snapshot(),
+          tree.stream()
+              .anyMatch(part -> part.snapshot(name).isPresent() && part.snapshot(base).isEmpty()));
+    }
+    return tree.get(0).snapshot(name).isPresent()
+        ? DeletionProof.superseded(name, held)
+        : superseded(name);
+  }
+
+  /** The proof for a generation that the top part does not have. */
+  private DeletionProof superseded(GenerationName name) {
+    List<Snapshot> line = new ArrayList<>(List.of(new Snapshot(name, "", 0)));
+    line.addAll(held);
+    return DeletionProof.superseded(name, line);
+  }
+
+  /** Destroys a part that the live set has no more, or sets it aside if it has other data. */
+  private void destroyDeleted(List<ZfsPart> parts) throws IOException {
+    String top = parts.get(0).name();
+    GenerationName last =
+        Collections.max(generations(parts), Comparator.comparingLong(GenerationName::number));
+    DeletionProof proof =
+        superseded(last)
+            .unless(
+                generations(parts).stream().anyMatch(each -> each.epoch() == 0),
+                "it has a snapshot that was never a generation");
+    for (ZfsPart part : parts) {
+      proof = proof.unless(new ZfsDeletion(pool).changes(part));
+    }
+    if (proof.holds()) {
+      destroyUnlessHeld(top, proof);
+    } else {
+      log.warn("{} is set aside: {}.", top, proof);
+      pool.setAside(top, last.epoch());
     }
   }
 
@@ -68,7 +126,8 @@ final class ZfsPruning {
         .allMatch(part -> !part.ours().isEmpty() && part.ours().equals(part.snapshots()));
   }
 
-  private void destroy(GenerationName name, boolean leaveBookmark) throws IOException {
+  private void destroy(GenerationName name, DeletionProof proof, boolean leaveBookmark)
+      throws IOException {
     if (tree.stream().anyMatch(part -> origins.contains(part.at(name)))) {
       return;
     }
@@ -83,16 +142,16 @@ final class ZfsPruning {
     List<String> done = new ArrayList<>();
     for (ZfsPart part : tree) { // zfs-fuse does not descend from a snapshot that is not there
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
-        destroyUnlessHeld(part.at(name));
+        destroyUnlessHeld(part.at(name), proof);
         done.add(part.name() + "/");
       }
     }
   }
 
   /** What a backup program or a running stream holds goes another time, and keeps nothing else. */
-  private void destroyUnlessHeld(String what) throws IOException {
+  private void destroyUnlessHeld(String what, DeletionProof proof) throws IOException {
     try {
-      pool.zfs.run("destroy", "-r", what);
+      pool.zfs.destroy(proof, "destroy", "-r", what);
     } catch (DataException e) {
       if (DataException.reasonOf(e) != DataException.Reason.BUSY) {
         throw e;

@@ -22,6 +22,7 @@ import java.util.concurrent.Executors;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,9 +35,16 @@ final class ZfsPull {
   private static final Logger log = LoggerFactory.getLogger(ZfsPull.class);
   private static final Pattern PATH = Pattern.compile("(/[A-Za-z0-9_.: -]+)*");
 
+  /** How often a pull is tried if a snapshot of another tool hits the end of a stream. */
+  private static final int MAX_ATTEMPTS = 4;
+
+  /** With so many whole copies set aside, no full copy replaces an incremental transfer. */
+  private static final int MAX_REPLACED_COPIES = 2;
+
   private final ZfsPool pool;
   private final Program zfs;
   private final ZfsLayout layout;
+  private final ZfsDeletion deletion;
   private final GenerationName name;
   private final Offer from;
   private final List<Offer.Part> offered;
@@ -49,12 +57,13 @@ final class ZfsPull {
   private final Set<String> unfit = ConcurrentHashMap.newKeySet();
 
   /** Which dataset takes a part, and which snapshot that ends with; none if it is new. */
-  private record Transfer(Offer.Part part, String into, String base) {}
+  private record Transfer(Offer.Part part, String into, @Nullable ZfsPart target, String base) {}
 
   ZfsPull(ZfsPool pool, GenerationName name, Offer from, long epoch) {
     this.pool = pool;
     this.zfs = pool.zfs;
     this.layout = new ZfsLayout(pool);
+    this.deletion = new ZfsDeletion(pool);
     this.name = name;
     this.from = from;
     this.offered = from.parts();
@@ -62,6 +71,20 @@ final class ZfsPull {
   }
 
   void run() throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        runOnce();
+        return;
+      } catch (ZfsReceive.SnapshotRace e) {
+        if (attempt == MAX_ATTEMPTS) {
+          throw e;
+        }
+        log.info("Retrying, because {}.", e.getMessage());
+      }
+    }
+  }
+
+  private void runOnce() throws IOException {
     pool.listAnew();
     checkOffer();
     try {
@@ -69,7 +92,7 @@ final class ZfsPull {
       transfer();
     } catch (DataException e) {
       if (DataException.reasonOf(e) == Reason.FULL) {
-        dropPartial(pool);
+        dropPartial(pool, epoch);
       }
       List<ZfsPart> copy = pool.tree(pool.copy);
       Optional<Mark> common =
@@ -78,20 +101,20 @@ final class ZfsPull {
         throw e;
       }
       log.warn("somebody wrote into the copy, which is set aside: {}", e.getMessage());
-      dropPartial(pool);
+      dropPartial(pool, epoch);
       layout.rewind(common.get().generation().orElseThrow(), epoch);
       transfer();
     }
   }
 
   /** Destroys new parts and half streams, of generations that never became whole here. */
-  static void dropPartial(ZfsPool pool) throws IOException {
+  static void dropPartial(ZfsPool pool, long epoch) throws IOException {
+    new ZfsLayout(pool).finish(epoch); // Until then, incoming can hold parts of the copy.
+    ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsPart part : interrupted(pool)) {
-      pool.zfs.run("receive", "-A", part.name());
+      deletion.abortReceive(part);
     }
-    if (pool.exists(pool.incoming)) {
-      pool.zfs.run("destroy", "-r", pool.incoming);
-    }
+    deletion.discardIncoming(epoch);
   }
 
   private void checkOffer() throws IOException {
@@ -108,10 +131,11 @@ final class ZfsPull {
   private void resume() throws IOException {
     for (ZfsPart part : interrupted(pool)) {
       try {
-        receive(part.name(), new Offer.Request("", "", part.value("receive_resume_token")));
+        Offer.Request rest = new Offer.Request("", "", part.value("receive_resume_token"));
+        new ZfsReceive(pool, from, rest).update(part);
       } catch (DataException e) { // of either zfs; after a broken connection it is resumed again
         log.warn("{} is not resumed, but begun again: {}", part.name(), e.getMessage());
-        zfs.run("receive", "-A", part.name());
+        deletion.abortReceive(part);
       }
     }
   }
@@ -138,7 +162,10 @@ final class ZfsPull {
         .forEach(part -> part.ours().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
     for (Offer.Part part : offered) {
-      transfers.add(plan(part, byGuid, copy));
+      transfers.add(plan(part, byGuid));
+    }
+    if (!copy.isEmpty() && transfers.get(0).target() == null && offered.get(0).bases().isEmpty()) {
+      limitReplacedCopies();
     }
     boolean inPlace =
         incoming.isEmpty()
@@ -161,7 +188,37 @@ final class ZfsPull {
       }
     }
     if (!inPlace) {
+      handOverProperties(copy.isEmpty() ? layout.predecessor() : copy, places);
       layout.arrange(name, places, epoch);
+    }
+  }
+
+  /** Otherwise a recurring failure would fill the pool with one full copy after another. */
+  private void limitReplacedCopies() throws IOException {
+    List<String> replaced = layout.replacedCopies();
+    if (replaced.size() >= MAX_REPLACED_COPIES) {
+      throw DataException.refused(
+          "no further full copy is pulled while "
+              + String.join(" and ", replaced)
+              + " are set aside. Remove them with ssyncdctl data drop");
+    }
+  }
+
+  /**
+   * Gives each new dataset the host's own properties of the one that it replaces.
+   *
+   * @param places the paths in the set, by the dataset that holds the part now
+   */
+  private void handOverProperties(List<ZfsPart> old, Map<String, String> places)
+      throws IOException {
+    for (ZfsPart part : old) {
+      for (Map.Entry<String, String> place : places.entrySet()) {
+        if (!places.containsKey(part.name())
+            && place.getKey().startsWith(pool.incoming + "/")
+            && place.getValue().equals(part.path())) {
+          new ZfsHostProperties(zfs).handOver(part.name(), place.getKey());
+        }
+      }
     }
   }
 
@@ -177,8 +234,7 @@ final class ZfsPull {
     return pool.tree(pool.copy);
   }
 
-  private Transfer plan(Offer.Part part, Map<String, ZfsPart> byGuid, List<ZfsPart> copy)
-      throws IOException {
+  private Transfer plan(Offer.Part part, Map<String, ZfsPart> byGuid) throws IOException {
     List<ZfsPart> related =
         Stream.concat(Stream.of(part.id()), part.bases().stream())
             .map(byGuid::get)
@@ -187,23 +243,14 @@ final class ZfsPull {
             .toList();
     for (ZfsPart own : related) {
       Mark base = common(own, part).orElseThrow();
-      List<Mark> ahead = own.after(base);
-      if (ahead.stream().anyMatch(each -> each.generation().isPresent())) {
-        if (!ahead.stream().allMatch(each -> neverWasWhole(each, copy))) {
-          continue;
-        }
-        zfs.run("rollback", "-r", base.name());
+      if (own.after(base).stream().allMatch(each -> each.generation().isEmpty())) {
+        return new Transfer(part, own.name(), own, base.guid());
       }
-      return new Transfer(part, own.name(), base.guid());
+      if (deletion.rollBack(own.name(), base)) {
+        return new Transfer(part, own.name(), pool.tree(own.name()).get(0), base.guid());
+      }
     }
-    return new Transfer(part, pool.incoming + "/" + part.id(), "");
-  }
-
-  private static boolean neverWasWhole(Mark snapshot, List<ZfsPart> copy) {
-    return snapshot
-        .generation()
-        .filter(its -> copy.isEmpty() || copy.get(0).snapshot(its).isEmpty())
-        .isPresent();
+    return new Transfer(part, pool.incoming + "/" + part.id(), null, "");
   }
 
   private static Optional<Mark> common(ZfsPart own, Offer.Part other) {
@@ -248,18 +295,20 @@ final class ZfsPull {
       return;
     }
     try {
-      receive(transfer.into(), new Offer.Request(transfer.part().path(), transfer.base(), ""));
+      ZfsReceive receive =
+          new ZfsReceive(
+              pool, from, new Offer.Request(transfer.part().path(), transfer.base(), ""));
+      if (transfer.target() == null) {
+        receive.create(transfer.into());
+      } else {
+        receive.update(transfer.target());
+      }
     } catch (DataException e) {
       if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
         unfit.add(transfer.into());
       }
       throw e;
     }
-  }
-
-  private void receive(String into, Offer.Request request) throws IOException {
-    zfs.feed(
-        List.of("receive", pool.isOpenZfs() ? "-us" : "-u", into), to -> from.send(request, to));
   }
 
   /** First what keeps a mount point from being mounted. */

@@ -129,7 +129,7 @@ abstract class DriverContract {
     a.goLive(3);
     assertThat(a.file("text")).hasContent("of b");
     String aside = a.set.name() + ".lost-7";
-    assertThat(a.driver.drop(aside, true)).hasSize(1);
+    assertThat(a.driver.drop(aside, true)).isNotEmpty().allMatch(each -> each.contains(aside));
     assertThat(a.driver.facts().aside()).containsExactly(aside);
     assertThat(a.inCopies(aside, "text")).hasContent("only on a");
     a.driver.drop(aside, false);

@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A set on a real file system, with a driver that can be killed after each change that it makes.
@@ -68,6 +69,9 @@ final class TestDisk {
 
   Observer beforeCommand = command -> {};
 
+  /** Runs before the second half of each stream that is pulled. */
+  Step duringStream = () -> {};
+
   void useCopies(Path copies) {
     set = new Dataset(set.name(), set.fileSystem(), set.live(), copies.toString());
     driver = open();
@@ -88,22 +92,26 @@ final class TestDisk {
     Program program =
         new Program(
             Stream.concat(host.before().stream(), Stream.of(isZfs() ? "zfs" : "btrfs")).toList()) {
+          private @Nullable Process last;
+
           @Override
           synchronized Process start(List<String> arguments, Kin kin) throws IOException {
+            boolean looking = LOOKING.matcher(String.join(" ", arguments)).matches();
+            if (dead && looking && last != null && last.isAlive()) {
+              return super.start(arguments, kin); // The driver dies when its receive has ended.
+            }
             if (dead) {
               throw new Killed();
             }
             commands.add(arguments);
             beforeCommand.see(arguments);
-            dead =
-                mortal
-                    && !LOOKING.matcher(String.join(" ", arguments)).matches()
-                    && survived.add(arguments);
-            return super.start(arguments, kin);
+            dead = mortal && !looking && survived.add(arguments);
+            last = super.start(arguments, kin);
+            return last;
           }
         };
     return isZfs()
-        ? new ZfsDriver(set, program)
+        ? new ZfsDriver(set, program, new ZfsMountTable(host.seen(Path.of("/")).getParent()))
         : new BtrfsDriver(set, program, quarantine, nfsExports());
   }
 
@@ -220,7 +228,10 @@ final class TestDisk {
               to.write(stream.toByteArray(), 0, stream.size() / 2);
               throw new IOException("the connection broke");
             }
-            stream.writeTo(to);
+            int half = stream.size() / 2;
+            to.write(stream.toByteArray(), 0, half);
+            duringStream.run();
+            to.write(stream.toByteArray(), half, stream.size() - half);
           }
         },
         EPOCH);

@@ -15,6 +15,7 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
@@ -171,6 +172,232 @@ class ZfsDriverTest extends DriverContract {
     b.goLive(2);
     assertThat(b.host.seen(elsewhere).resolve("text")).hasContent("one");
     assertThat(a.zfs("list", "-t", "snapshot")).contains(a.set.live() + "@mine");
+  }
+
+  @Test
+  void recursiveSnapshotsDuringEveryReceiveDoNotBlockReplication() throws IOException {
+    children("p");
+    b.zfs("snapshot", "-r", copyOnB() + "@before");
+    a.write("large", "y".repeat(LARGE));
+    a.write("p/large", "z".repeat(LARGE));
+    Snapshot third = a.snapshot(3);
+    AtomicInteger taken = new AtomicInteger();
+    b.duringStream = () -> b.zfs("snapshot", "-r", copyOnB() + "@auto" + taken.incrementAndGet());
+
+    b.pull(a, 3);
+
+    assertThat(taken).hasValue(2);
+    assertThat(b.driver.snapshots()).contains(third);
+    assertThat(b.driver.facts().aside()).isEmpty();
+    assertThat(b.zfs("list", "-t", "snapshot"))
+        .contains(copyOnB() + "@before", copyOnB() + "/p@before");
+  }
+
+  @Test
+  void aHeldSnapshotFromDuringAReceiveIsKeptAndNamed() throws IOException {
+    a.write("large", "y".repeat(LARGE));
+    a.snapshot(2);
+    b.duringStream =
+        () -> {
+          b.zfs("snapshot", copyOnB() + "@held");
+          b.zfs("hold", "backup", copyOnB() + "@held");
+        };
+
+    assertThatThrownBy(() -> b.pull(a, 2)).hasMessageContainingAll("another tool", "@held");
+
+    assertThat(b.zfs("list", "-t", "snapshot")).contains(copyOnB() + "@held");
+    assertThat(b.driver.facts().aside()).isEmpty();
+  }
+
+  @Test
+  void fullCopiesKeepTheHostsPropertiesAndDoNotPileUp() throws IOException {
+    b.zfs("set", "my:backup=two words", copyOnB());
+    for (int number = 2; number <= 3; number++) {
+      a.snapshot(number);
+      a.driver.prune(Set.of(generation(number - 1)), Set.of());
+      b.pull(a, number);
+      assertThat(b.zfs("get", "-Ho", "value", "my:backup", copyOnB())).isEqualTo("two words");
+    }
+    Snapshot fourth = a.snapshot(4);
+    a.driver.prune(Set.of(generation(3)), Set.of());
+
+    assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("no further full copy");
+
+    b.driver.drop(lost(), false);
+    b.pull(a, 4);
+    assertThat(b.driver.snapshots()).containsExactly(fourth);
+  }
+
+  @Test
+  void theHostsPropertiesSurviveARewindWhereverItIsKilled() throws IOException {
+    children("p");
+    Snapshot third = a.snapshot(3);
+    b.pull(a, 3);
+    Map<String, String> properties =
+        Map.of("quota", "104857600", "reservation", "10485760", "my:backup", "on");
+    properties.forEach((name, value) -> b.zfs("set", name + "=" + value, copyOnB() + "/p"));
+
+    b.killedAfterEachCommand(
+        () -> {
+          if (b.driver.snapshots().contains(third)) {
+            b.driver.rewind(generation(2), EPOCH);
+          }
+        });
+
+    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    properties.forEach(
+        (name, value) ->
+            assertThat(b.zfs("get", "-Hpo", "value", name, copyOnB() + "/p")).isEqualTo(value));
+  }
+
+  @Test
+  void filesAtAMountPointAreReportedPreservedAndDropped() throws IOException {
+    Files.createDirectories(b.file("empty"));
+    assertThat(b.driver.facts().strays()).isEmpty();
+    b.write("only-here", "of b");
+    assertThat(b.driver.facts().strays()).containsExactly(b.host.mount() + "/" + b.set.name());
+
+    b.killedAfterEachCommand(
+        () -> {
+          if (b.driver.liveId() == null) {
+            b.driver.prepare(generation(1), EPOCH);
+          }
+          b.driver.goLive(EPOCH);
+        });
+
+    Path kept = b.host.mount().resolve("." + lost());
+    assertThat(b.file("text")).hasContent("one");
+    assertThat(b.driver.facts().strays()).isEmpty();
+    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.driver.drop(lost(), true)).contains(kept.toString());
+    assertThat(b.host.seen(kept).resolve("only-here")).hasContent("of b");
+    b.driver.drop(lost(), false);
+    assertThat(b.host.seen(kept)).doesNotExist();
+    assertThat(b.driver.facts().aside()).isEmpty();
+  }
+
+  @Test
+  void otherMountsAreReportedOnTheLeaderAndOnAStandby() throws IOException {
+    a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
+    b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
+
+    assertThat(a.driver.facts().unreplicated())
+        .containsExactly(a.host.mount() + "/" + a.set.name() + "/cache");
+    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains("is mounted at");
+    assertThatThrownBy(() -> b.goLive(1)).hasMessageContaining("is mounted at");
+
+    a.set =
+        new Dataset(
+            a.set.name(), a.set.fileSystem(), a.set.live(), a.set.copies(), List.of("cache"));
+    a.endQuarantine(); // This restarts the driver.
+    assertThat(a.driver.facts().unreplicated()).isEmpty();
+    b.sh("umount $1");
+    assertThat(b.driver.facts().obstacles()).isEmpty();
+  }
+
+  @Test
+  void aDryRunListsEveryDatasetAndSnapshot() throws IOException {
+    children("p");
+    b.zfs("snapshot", copyOnB() + "/p@mine");
+    b.driver.rewind(null, EPOCH);
+    String top = b.set.copies() + "/" + lost();
+
+    assertThat(b.driver.drop(lost(), true))
+        .containsExactly(
+            top,
+            top + "@ssyncd-7-1",
+            top + "@ssyncd-7-2",
+            top + "/p",
+            top + "/p@ssyncd-7-2",
+            top + "/p@mine");
+  }
+
+  @Test
+  void writesIntoAPartThatIsAheadAreNotRolledBack() throws IOException {
+    children("p");
+    a.snapshot(3);
+    assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
+        .hasMessageContaining("broke");
+    writeByHand(b.set.name() + "/p");
+
+    b.driver.prepare(generation(2), EPOCH);
+
+    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.inCopies(lost() + "/p", "text")).hasContent("by hand");
+  }
+
+  @Test
+  void writesIntoAnIncomingPartAreKept() throws IOException {
+    a.zfs("create", a.set.live() + "/new");
+    a.snapshot(2);
+    String id = a.driver.offer(generation(2)).parts().get(1).id();
+    assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
+        .hasMessageContaining("broke");
+    writeByHand(b.set.name() + ".incoming/" + id);
+
+    b.goLive(1);
+
+    assertThat(b.driver.facts().aside()).containsExactly(lost());
+    assertThat(b.inCopies(lost() + "/" + id, "text")).hasContent("by hand");
+  }
+
+  @Test
+  void deletedPartsWithWritesAndChildrenOfOneMemberOutliveRetention() throws IOException {
+    children("p");
+    b.zfs("create", copyOnB() + "/own");
+    a.driver.takeDown(EPOCH);
+    a.zfs("destroy", "-r", a.set.live() + "/p");
+    a.snapshot(3);
+    b.pull(a, 3);
+    writeByHand(b.set.name() + ".gone-7");
+
+    b.driver.prune(Set.of(generation(1), generation(2)), Set.of());
+
+    assertThat(b.driver.facts().aside()).containsExactly(lost(), lost() + "-2");
+    assertThat(b.inCopies(lost() + "-2", "text")).hasContent("by hand");
+  }
+
+  @Test
+  void aSnapshotThatNothingSupersedesIsSetAsideInsteadOfPruned() throws IOException {
+    a.write("text", "two");
+    a.driver.snapshot(generation(2), generation(1));
+
+    a.driver.prune(Set.of(generation(2)), Set.of());
+
+    String kept = a.set.live() + "@" + lost();
+    assertThat(a.driver.facts().aside()).containsExactly(lost());
+    assertThat(a.driver.drop(lost(), false)).containsExactly(kept);
+    assertThat(a.zfs("list", "-t", "snapshot")).doesNotContain(kept);
+  }
+
+  @Test
+  void destructiveCommandsNeedAProof() {
+    Program zfs = new Program(List.of("false"));
+    for (String command :
+        List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
+      List<String> words = List.of(command.split(" "));
+      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("needs a DeletionProof");
+      assertThatThrownBy(() -> zfs.feed(words, to -> {}))
+          .hasMessageContaining("needs a DeletionProof");
+    }
+    assertThatThrownBy(() -> zfs.run("receive", "-us", "a/b -F"))
+        .hasMessageContaining("exit code 1");
+  }
+
+  private String copyOnB() {
+    return b.set.copies() + "/" + b.set.name();
+  }
+
+  private String lost() {
+    return b.set.name() + ".lost-7";
+  }
+
+  /** Mounts a dataset in b's copies, changes its file "text", and unmounts it. */
+  private void writeByHand(String name) throws IOException {
+    b.zfs("set", "canmount=noauto", b.set.copies() + "/" + name);
+    b.zfs("set", "readonly=off", b.set.copies() + "/" + name);
+    Files.writeString(b.inCopies(name, "text"), "by hand");
+    b.zfs("unmount", b.set.copies() + "/" + name);
   }
 
   @Test

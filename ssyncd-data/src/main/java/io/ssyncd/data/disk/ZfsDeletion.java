@@ -1,0 +1,145 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsPart.Mark;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Discards the remains of incomplete transfers, and finds the reasons to keep a ZFS dataset. */
+final class ZfsDeletion {
+  private static final Logger log = LoggerFactory.getLogger(ZfsDeletion.class);
+
+  private final ZfsPool pool;
+  private final Program zfs;
+
+  ZfsDeletion(ZfsPool pool) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+  }
+
+  /** Discards the partial stream of a dataset. ZFS leaves its snapshots and its head alone. */
+  void abortReceive(ZfsPart part) throws IOException {
+    pool.listAnew();
+    // A receive that failed may have removed the stream itself, and a new dataset with it.
+    if (pool.exists(part.name()) && !pool.get("receive_resume_token", part.name()).equals("-")) {
+      zfs.destroy(DeletionProof.incomplete(part.name()), "receive", "-A", part.name());
+    }
+  }
+
+  /** Destroys the parts that never reached the copy, or sets them aside if one has other data. */
+  void discardIncoming(long epoch) throws IOException {
+    if (!pool.exists(pool.incoming)) {
+      return;
+    }
+    pool.listAnew();
+    List<ZfsPart> copy = pool.tree(pool.copy);
+    Set<String> origins = pool.origins();
+    DeletionProof proof = DeletionProof.incomplete(pool.incoming);
+    for (ZfsPart part : pool.tree(pool.incoming)) {
+      proof =
+          proof
+              .unless(pinned(part.snapshots(), origins))
+              .unless(notFromTransfer(part.ours(), copy));
+      proof =
+          part.path().isEmpty()
+              ? proof.unless(part.own().contains("mountpoint"), "it was given a mount point")
+              : proof.unless(changes(part));
+    }
+    if (proof.holds()) {
+      zfs.destroy(proof, "destroy", "-r", pool.incoming);
+    } else {
+      log.warn("{}. It is set aside: see ssyncdctl data.", proof);
+      pool.setAside(pool.incoming, epoch);
+    }
+  }
+
+  /**
+   * Rolls a dataset back to a snapshot, if all later ones are from transfers that did not complete.
+   *
+   * @return false if it has anything else; it is unchanged then
+   */
+  boolean rollBack(String dataset, Mark to) throws IOException {
+    pool.listAnew();
+    ZfsPart part = pool.tree(dataset).get(0);
+    List<Mark> ahead =
+        part.snapshots().stream().filter(each -> each.transaction() > to.transaction()).toList();
+    DeletionProof proof =
+        DeletionProof.incomplete(dataset)
+            .unless(notFromTransfer(ahead, pool.tree(pool.copy)))
+            .unless(pinned(ahead, pool.origins()))
+            .unless(changes(part));
+    if (!proof.holds()) {
+      log.warn("{}. It is not rolled back.", proof);
+      return false;
+    }
+    zfs.destroy(proof, "rollback", "-r", to.name());
+    return true;
+  }
+
+  /**
+   * Returns the reasons why a dataset may have data that its last generation lacks. That includes
+   * its intent log and the later snapshots of other tools.
+   */
+  List<String> changes(ZfsPart part) throws IOException {
+    List<Mark> ours = part.ours();
+    if (ours.isEmpty()) {
+      return List.of(part.name() + " is in no generation");
+    }
+    if (part.isMounted()) {
+      return List.of(part.name() + " is mounted");
+    }
+    Mark last = ours.get(ours.size() - 1);
+    try {
+      pool.intentLogs.replay(part);
+      return differs(part, last)
+          ? List.of(part.name() + " has changed since " + last.name())
+          : List.of();
+    } catch (DataException e) {
+      if (DataException.reasonOf(e) != DataException.Reason.FAILED) {
+        throw e;
+      }
+      return List.of(part.name() + " cannot be compared: " + e.getMessage());
+    }
+  }
+
+  /** Only a stream tells changes from ZFS's own bookkeeping, and a stream needs a snapshot. */
+  private boolean differs(ZfsPart part, Mark last) throws IOException {
+    String probe = part.name() + "@" + ZfsPool.PROBE;
+    if (pool.exists(probe)) {
+      zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
+    }
+    if (pool.isOpenZfs() && pool.written(last.name(), part.name()) == 0) {
+      return false;
+    }
+    zfs.run("snapshot", probe);
+    boolean differs = pool.difference(last.name(), probe) > 0;
+    zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
+    return differs;
+  }
+
+  /** The top part is received last, so a generation that it has was complete on this member. */
+  private static List<String> notFromTransfer(List<Mark> snapshots, List<ZfsPart> copy) {
+    List<String> doubts = new ArrayList<>();
+    for (Mark each : snapshots) {
+      GenerationName name = each.generation().orElse(null);
+      if (name == null || name.epoch() == 0) {
+        doubts.add(each.name() + " is not a generation");
+      } else if (!copy.isEmpty() && copy.get(0).snapshot(name).isPresent()) {
+        doubts.add(each.name() + " belongs to a complete generation");
+      }
+    }
+    return doubts;
+  }
+
+  private static List<String> pinned(List<Mark> snapshots, Set<String> origins) {
+    return snapshots.stream()
+        .filter(each -> each.held() || origins.contains(each.name()))
+        .map(each -> each.name() + " has a hold or a clone")
+        .toList();
+  }
+}

@@ -1,0 +1,69 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Hands a host's own properties, such as quotas and the user properties of backup tools, to the
+ * dataset that replaces another. Neither a clone nor a received dataset gets them from ZFS.
+ */
+final class ZfsHostProperties {
+  private static final Logger log = LoggerFactory.getLogger(ZfsHostProperties.class);
+
+  /** The daemon sets the first itself, and the others belong to an encryption root. */
+  private static final Set<String> SKIPPED = Set.of("canmount", "keylocation", "pbkdf2iters");
+
+  private static final Set<String> RESERVATIONS = Set.of("reservation", "refreservation");
+  private static final Set<String> QUOTAS = Set.of("quota", "refquota");
+
+  private final Program zfs;
+
+  ZfsHostProperties(Program zfs) {
+    this.zfs = zfs;
+  }
+
+  /**
+   * Copies the properties that are set on a dataset and are not replicated. Reservations are moved,
+   * so that the pool does not reserve the space twice. It can be repeated after a crash.
+   */
+  void handOver(String from, String to) throws IOException {
+    for (String name :
+        zfs.look(List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
+      if (!ZfsPart.isCarried(name) && !SKIPPED.contains(name) && !name.startsWith("ssyncd:")) {
+        // One command for each, because the value of a user property can have tabs and newlines.
+        String value = String.join("\n", zfs.look(List.of("get", "-Hpo", "value", name, from)));
+        try {
+          handOver(name, value, from, to);
+        } catch (DataException e) {
+          log.warn(
+              "The property {} of {} could not be given to its replacement. Set it by hand: {}",
+              name,
+              from,
+              e.getMessage());
+        }
+      }
+    }
+  }
+
+  private void handOver(String name, String value, String from, String to) throws IOException {
+    if (value.equals("0") && (RESERVATIONS.contains(name) || QUOTAS.contains(name))) {
+      return;
+    }
+    if (!RESERVATIONS.contains(name)) {
+      zfs.run("set", name + "=" + value, to);
+      return;
+    }
+    try {
+      zfs.run("set", name + "=" + value, to);
+      zfs.run("set", name + "=none", from);
+    } catch (DataException e) {
+      log.debug("The pool has no room for both reservations", e);
+      zfs.run("set", name + "=none", from);
+      zfs.run("set", name + "=" + value, to);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.disk.ZfsMountTable.Mount;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replays intent logs. After a crash, the last synchronous writes to a dataset exist only in its
+ * log, and OpenZFS replays that only when it mounts the dataset. Until then a snapshot lacks these
+ * writes, the dataset counts as unmodified, and a receive or rollback frees the log. Thread-safe.
+ */
+final class ZfsIntentLogs {
+  private static final Logger log = LoggerFactory.getLogger(ZfsIntentLogs.class);
+  private static final String PREFIX = "ssyncd-replay-";
+  private static final Pattern MOUNT_POINT = Pattern.compile(".*/" + PREFIX + "[^/]+/mnt");
+
+  private final ZfsPool pool;
+  private final Program mount = new Program(List.of("mount"));
+  private final Program umount = new Program(List.of("umount"));
+
+  /** The guids of the datasets that were replayed. A crash of the host also ends this process. */
+  private final Set<String> replayed = ConcurrentHashMap.newKeySet();
+
+  ZfsIntentLogs(ZfsPool pool) {
+    this.pool = pool;
+  }
+
+  /** Replays a dataset's log unless this process has done so before. */
+  void replayOnce(ZfsPart part) throws IOException {
+    if (!replayed.contains(part.guid())) {
+      replay(part);
+    }
+  }
+
+  /** Mounts an unmounted dataset read-only for a moment, in a directory that only root can read. */
+  void replay(ZfsPart part) throws IOException {
+    if (!pool.isOpenZfs() || part.isMounted() || !part.value("type").equals("filesystem")) {
+      return;
+    }
+    Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));
+    try {
+      // "zfs mount" and the mount.zfs helper only accept the dataset's own mount point.
+      mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
+    } catch (DataException e) {
+      remove(point);
+      if (!String.valueOf(e.getMessage()).contains("already mounted")) {
+        throw new DataException(
+            DataException.Reason.FAILED,
+            "cannot replay the intent log of " + part.name() + ": " + e.getMessage());
+      }
+      log.debug("{} is mounted in another namespace, which replayed its log", part.name(), e);
+      return;
+    }
+    unmount(point);
+    replayed.add(part.guid());
+  }
+
+  /** Undoes the mounts of a replay that was killed. They would pass for those of a live set. */
+  void unmountLeftovers() throws IOException {
+    for (Mount each : pool.mounts.read()) {
+      if (MOUNT_POINT.matcher(each.point()).matches() && pool.isOfSet(each.source())) {
+        unmount(Path.of(each.point()));
+      }
+    }
+  }
+
+  private void unmount(Path point) throws IOException {
+    umount.run("-cin", point.toString());
+    pool.listAnew();
+    remove(point);
+  }
+
+  private static void remove(Path point) throws IOException {
+    Files.delete(point);
+    Files.delete(point.getParent());
+  }
+}
