@@ -988,7 +988,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Part of a dataset's directory is not replicated",
-      "Make them plain directories or sets of their own, or list them in the set's unreplicated.",
+      "Make them plain directories, or list them in data.sets.NAME.unreplicated.",
       "A nested btrfs subvolume or another file system lies below the live set. No copy has its"
           + " contents, so the standbys are not ready.",
       "Convert it to a plain directory, or move it into a set of its own. If its contents need no"
