@@ -7,6 +7,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -42,13 +45,13 @@ final class RetiredSubvolume {
   }
 
   /**
-   * Starts the quarantine of a subvolume, and ends that of the previous one.
+   * Starts the quarantine of a subvolume. The next {@link #review} ends that of the previous one,
+   * so that a handover does not wait for a deletion.
    *
    * @param captured the transaction of its last snapshot; 0 if that is not known
    * @param exports the table of the kernel's NFS server
    */
   void retire(Path subvolume, long captured, Path exports, long epoch) throws IOException {
-    review(true, epoch);
     DeletionProof proof =
         DeletionProof.duplicate(live.toString(), captured == 0)
             .unless(contentsAndWriters(subvolume))
@@ -68,24 +71,28 @@ final class RetiredSubvolume {
 
   /** Sets the subvolume aside if it has changed, or deletes it if its quarantine is over. */
   void review(long epoch) throws IOException {
-    review(System.nanoTime() - retiredNanos >= quarantine.toNanos(), epoch);
-  }
-
-  private void review(boolean over, long epoch) throws IOException {
+    SortedMap<Long, Path> all = new TreeMap<>();
     for (String name : BtrfsAside.entries(copies)) {
       Matcher captured = naming.matcher(name);
       if (captured.matches()) {
-        Path retired = copies.resolve(name);
-        List<String> doubts = over ? contentsAndWriters(retired) : List.of();
-        subvolumes.sync(copies);
-        boolean changed = subvolumes.show(retired).changed() > Long.parseLong(captured.group(1));
-        DeletionProof proof = DeletionProof.duplicate("The former " + live, changed).unless(doubts);
-        if (!proof.holds()) {
-          aside.keep(retired, proof, epoch);
-        } else if (over) {
-          subvolumes.delete(retired, proof);
-        }
+        all.put(Long.valueOf(captured.group(1)), copies.resolve(name));
       }
+    }
+    boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();
+    for (Map.Entry<Long, Path> each : all.entrySet()) {
+      review(each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
+    }
+  }
+
+  private void review(Path retired, long captured, boolean over, long epoch) throws IOException {
+    List<String> doubts = over ? contentsAndWriters(retired) : List.of();
+    subvolumes.sync(copies);
+    boolean changed = subvolumes.show(retired).changed() > captured;
+    DeletionProof proof = DeletionProof.duplicate("The former " + live, changed).unless(doubts);
+    if (!proof.holds()) {
+      aside.keep(retired, proof, epoch);
+    } else if (over) {
+      subvolumes.delete(retired, proof);
     }
   }
 

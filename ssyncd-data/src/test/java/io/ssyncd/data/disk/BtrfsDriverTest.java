@@ -132,6 +132,19 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
+  void keepsOnlyTheLatestFormerLiveSubvolume() throws IOException {
+    a.stepDown(2);
+    a.goLive(2);
+    a.stepDown(3);
+    List<String> both = entries(a).stream().filter(name -> name.startsWith(".")).toList();
+
+    a.driver.recover(EPOCH);
+
+    assertThat(both).hasSize(2);
+    assertThat(entries(a)).filteredOn(name -> name.startsWith(".")).hasSize(1).isSubsetOf(both);
+  }
+
+  @Test
   void keepsAWriteBetweenTheLastSnapshotAndTheStepDown() throws IOException {
     a.driver.takeDown(EPOCH);
     a.snapshot(2);
