@@ -363,7 +363,7 @@ final class Drill {
   }
 
   void hostProperties() throws Exception {
-    String get = "zfs get -Hpo value,source quota,refquota,reservation,sync,snapdir,my:backup ";
+    String get = "zfs get -Hpo value quota,refquota,reservation,sync,snapdir,my:backup ";
     sh("zfs create $A/www/child");
     sh("zfs set quota=200M refquota=100M reservation=20M sync=always snapdir=visible $A/www");
     sh("zfs set 'my:backup=two words' $A/www/child");
