@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  * be repeated.
  */
 public final class Merge {
+  private static final int GROUP_AND_OTHERS = 0077;
+
   private Merge() {}
 
   /**
@@ -73,20 +75,33 @@ public final class Merge {
             && !sameContent(local, incoming)
             && (incoming == null || sameContent(incoming, base) || history.contains(incoming));
     TreeEntry content = keepsLocal ? local : incoming;
-    if (base == null || local == null || incoming == null || content == null) {
+    if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
       return content;
     }
-    if (local.type() != base.type() || incoming.type() != base.type()) {
-      return content;
+    if (base == null || base.type() != content.type()) {
+      // Both members created the path. A mode protects only the content that it was chosen for.
+      return sameContent(local, incoming)
+          ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
+          : content;
     }
-    // Owner, group and mode merge as a unit: a mixture could grant what neither side granted.
+    // Owner, group and mode come from one side: a mixture could grant what neither side granted.
     // Local content that stays also keeps the permissions that its author chose for it.
     boolean chosenHere = keepsLocal && !sameAccess(local, base);
     TreeEntry access = chosenHere || sameAccess(incoming, base) ? local : incoming;
+    int revoked = GROUP_AND_OTHERS & base.mode() & ~(local.mode() & incoming.mode());
+    return withAccess(content, access, revoked);
+  }
+
+  /**
+   * Returns the content with the owner, group and mode of {@code access}.
+   *
+   * @param revoked the permission bits that either side has removed, which stay removed
+   */
+  private static TreeEntry withAccess(TreeEntry content, TreeEntry access, int revoked) {
     return new TreeEntry(
         content.path(),
         content.type(),
-        access.mode(),
+        access.mode() & ~revoked,
         access.owner(),
         access.group(),
         content.modifiedMs(),

@@ -13,8 +13,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Trees are written as words: {@code d/} is a directory, {@code f=1} a file, {@code f=1:600} one
- * with a mode.
+ * Trees are written as words: {@code d/} is a directory, {@code f=1} a file. {@code d/:700} and
+ * {@code f=1:600} have a mode.
  */
 class MergeTest {
   private final EditHistory history = new EditHistory();
@@ -22,9 +22,11 @@ class MergeTest {
   private static Manifest tree(String words) {
     List<TreeEntry> entries = new ArrayList<>();
     for (String word : words.split(" ", -1)) {
-      if (word.endsWith("/")) {
-        String path = word.substring(0, word.length() - 1);
-        entries.add(new TreeEntry(path, Type.DIRECTORY, 0755, "root", "root", 0, 0, null, null));
+      if (word.endsWith("/") || word.contains("/:")) {
+        String[] parts = word.split("/(:|$)", -1);
+        int mode = parts[1].isEmpty() ? 0755 : Integer.parseInt(parts[1], 8);
+        entries.add(
+            new TreeEntry(parts[0], Type.DIRECTORY, mode, "root", "root", 0, 0, null, null));
       } else if (!word.isEmpty()) {
         String[] parts = word.split("[=:]", -1);
         int mode = parts.length > 2 ? Integer.parseInt(parts[2], 8) : 0644;
@@ -55,6 +57,13 @@ class MergeTest {
     "local mode and new content,  a=1,         a=1:600,        a=2,            a=2:600",
     "local content and new mode,  a=1,         a=2,            a=1:600,        a=2:600",
     "two modes,                   a=1,         a=2:600,        a=1:666,        a=2:600",
+    "two modes of one content,    a=1,         a=1:600,        a=1:640,        a=1:600",
+    "new file made private here,  '',          a=1:600,        a=1,            a=1:600",
+    "new file made private there, '',          a=1,            a=1:600,        a=1:600",
+    "new file that conflicts,     '',          a=2:600,        a=1,            a=1",
+    "edit of a restricted file,   a=1,         a=2:744,        a=1:640,        a=2:740",
+    "new private directory,       '',          d/:700 d/a=1,   d/ d/b=1,       d/:700 d/a=1 d/b=1",
+    "two modes of a directory,    d/,          d/:700 d/a=1,   d/:750,         d/:700 d/a=1",
     "mode against deletion,       a=1,         a=1:600,        '',             ''",
     "file in a deleted directory, d/ d/a=1,    d/ d/a=1 d/b=1, '',             d/ d/b=1",
     "directory deleted here,      d/ d/a=1,    '',             d/ d/a=1 d/b=1, d/ d/b=1",
@@ -109,15 +118,20 @@ class MergeTest {
     }
   }
 
+  private static String randomMode(Random random) {
+    return List.of(" ", ":600 ", ":640 ", ":604 ", ":775 ").get(random.nextInt(5));
+  }
+
   private static String randomTree(Random random, String parent) {
     StringBuilder words = new StringBuilder();
     for (String name : List.of("a", "b")) {
       String path = parent + name;
       int kind = random.nextInt(parent.length() < 4 ? 5 : 3);
       if (kind >= 3) {
-        words.append(path).append("/ ").append(randomTree(random, path + "/"));
+        words.append(path).append("/").append(randomMode(random));
+        words.append(randomTree(random, path + "/"));
       } else if (kind > 0) {
-        words.append(path).append('=').append(kind).append(random.nextBoolean() ? ":600 " : " ");
+        words.append(path).append('=').append(kind).append(randomMode(random));
       }
     }
     return words.toString();
