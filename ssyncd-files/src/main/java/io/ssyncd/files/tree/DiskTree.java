@@ -7,15 +7,12 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
@@ -39,6 +36,9 @@ import org.slf4j.LoggerFactory;
 public final class DiskTree implements LocalTree {
   /** No version's number: a tree that is checked before it becomes one. */
   private static final long CANDIDATE = 0;
+
+  /** Before a reload, the check runs this often at most while files change during it. */
+  static final int MAX_CHECKS = 3;
 
   private static final Logger log = LoggerFactory.getLogger(DiskTree.class);
 
@@ -318,11 +318,22 @@ public final class DiskTree implements LocalTree {
    */
   private void checkEdits() throws IOException, RefusedException {
     try {
-      Found now = find(false);
-      Snapshot snapshot = snapshots.now(now, marks.live());
-      if (programs.haveCheck() && hasEdits(Manifest.of(now.entries.values()))) {
-        Snapshot unused = snapshots.store(snapshot);
-        check(withWithheldFiles(now));
+      Found passed = null;
+      for (int checks = 0; ; checks++) {
+        Found now = find(false);
+        Snapshot snapshot = snapshots.now(now, marks.live());
+        if (!programs.haveCheck()
+            || !hasEdits(Manifest.of(now.entries.values()))
+            || (passed != null && !snapshots.editedBetween(passed, now))) {
+          return;
+        }
+        if (checks == MAX_CHECKS) {
+          log.warn(
+              "{}: files changed during every check, and are reloaded as they are.", set.name());
+          return;
+        }
+        check(snapshots.storeWithWithheld(snapshot, now, marks.live()));
+        passed = now;
       }
     } catch (RefusedException e) {
       if (e.reason() == RefusedException.Reason.SHRUNK) {
@@ -334,21 +345,6 @@ public final class DiskTree implements LocalTree {
       log.debug(
           "{}: the edits cannot be published, but no check forbids the reload", set.name(), e);
     }
-  }
-
-  /** Stores the withheld files too. One that changes while it is read counts as unedited. */
-  private Manifest withWithheldFiles(Found now) throws IOException, RefusedException {
-    Map<String, TreeEntry> entries = new HashMap<>(now.entries);
-    Map<String, TreeEntry> base = marks.live().manifest().byPath();
-    for (String path : new Collector(blobs).keep(set.path(), Manifest.of(entries.values()))) {
-      TreeEntry published = base.get(path);
-      if (published != null && published.type() == TreeEntry.Type.FILE) {
-        entries.put(path, published);
-      } else {
-        entries.remove(path);
-      }
-    }
-    return Manifest.of(entries.values());
   }
 
   private boolean hasEdits(Manifest now) throws IOException {

@@ -1,5 +1,6 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
@@ -8,8 +9,10 @@ import io.ssyncd.files.Withheld.Cause;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -134,6 +137,40 @@ final class Snapshots {
       }
     }
     return changed.isEmpty() ? snapshot : snapshot.without(changed);
+  }
+
+  /**
+   * Stores the contents of a snapshot and of the files that it withholds, and returns the tree that
+   * the service would read. A withheld file that has changed since the reading counts as unedited.
+   */
+  Manifest storeWithWithheld(Snapshot snapshot, Found found, Mark base)
+      throws IOException, RefusedException {
+    Snapshot unused = store(snapshot);
+    Map<String, TreeEntry> entries = new HashMap<>(found.entries);
+    Map<String, TreeEntry> before = base.manifest().byPath();
+    for (String path : collector.keep(root, Manifest.of(entries.values()))) {
+      TreeEntry published = before.get(path);
+      if (published != null && published.type() == Type.FILE) {
+        entries.put(path, published);
+      } else {
+        entries.remove(path);
+      }
+    }
+    return Manifest.of(entries.values());
+  }
+
+  /** Returns whether two readings differ in a path that may still delay a reload. */
+  boolean editedBetween(Found earlier, Found later) {
+    Set<String> edited = new HashSet<>(earlier.entries.keySet());
+    later.entries.forEach(
+        (path, entry) -> {
+          if (entry.matches(earlier.entries.get(path))) {
+            edited.remove(path);
+          } else {
+            edited.add(path);
+          }
+        });
+    return !edited.stream().allMatch(settling::mayOmit);
   }
 
   /** Returns what the last scan withheld, except for open files that are still waited for. */

@@ -135,11 +135,12 @@ final class Switch {
   private void preserveKnownEdits(Set<String> there) throws IOException {
     for (String path : there) {
       TreeEntry found = live.entries.get(path);
-      if (found != null
-          && found.type() != Type.DIRECTORY
-          && !Merge.sameContent(found, wanted.get(path))
-          && !isInVersion(found)
-          && stat(path) != null) {
+      boolean displaced =
+          found == null
+              ? live.strange.contains(path) && (wanted.containsKey(path) || isUnwanted(path))
+              : !Merge.sameContent(found, wanted.get(path)) && !isInVersion(found);
+      Stat is = displaced ? stat(path) : null;
+      if (is != null && is.kind() != Stat.DIRECTORY) {
         aside.keep(root.resolve(path), path, causeFor(found), baseVersion, version);
         putAside = true;
       }

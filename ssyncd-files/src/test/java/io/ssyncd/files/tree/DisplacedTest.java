@@ -19,6 +19,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -236,8 +238,8 @@ class DisplacedTest {
     assertThat(two.aside(7, "d~/x")).isEqualTo("mine");
   }
 
-  @Test
-  void theCombinationOfAVersionAndLocalEditsIsCheckedBeforeTheReload() throws Exception {
+  /** The check passes as long as only one of the files a and b differs from version 7. */
+  private void configureCheckAndReload() {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root makes a mount namespace");
     two.check.addAll(
         List.of(
@@ -247,9 +249,56 @@ class DisplacedTest {
             "check",
             two.etc.toString()));
     two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
+  }
+
+  @Test
+  void theCombinationOfAVersionAndLocalEditsIsCheckedBeforeTheReload() throws Exception {
+    configureCheckAndReload();
     two.open(Steps.UNHEARD);
     two.write("b", "2").take(8, one.write("a", "2").collect(), one);
     assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
+  }
+
+  @Test
+  void anEditThatIsMadeWhileTheCheckRunsIsCheckedToo() throws Exception {
+    configureCheckAndReload();
+    two.write("a", "2").open(afterEachCheck("b", () -> "2"));
+    assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+    assertThat(dir.resolve("reloaded")).doesNotExist();
+  }
+
+  @Test
+  void aFileThatChangesDuringEveryCheckDoesNotPreventTheReload() throws Exception {
+    configureCheckAndReload();
+    AtomicInteger checks = new AtomicInteger();
+    two.write("a", "2").open(afterEachCheck("c", () -> "check " + checks.incrementAndGet()));
+    two.tree().reload();
+    assertThat(checks.get()).isBetween(2, DiskTree.MAX_CHECKS);
+    assertThat(dir.resolve("reloaded")).exists();
+  }
+
+  /** The staged tree of a check has the number 0, and is deleted when the check has passed. */
+  private Steps afterEachCheck(String path, Supplier<String> text) {
+    return what -> {
+      try {
+        if (what.equals("delete 0")) {
+          two.write(path, text.get());
+        }
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    };
+  }
+
+  @Test
+  void linksThatNoVersionCanHoldAreRecordedWithOneWrite() throws Exception {
+    for (int link = 0; link < 20; link++) {
+      two.link("link-" + link, "/outside");
+    }
+    List<String> steps = new ArrayList<>();
+    two.open(steps::add).switchTo(7, first, Cause.LAST_KNOWN, false);
+    assertThat(two.tree().displaced()).hasSize(20);
+    assertThat(steps).containsOnlyOnce("write displaced");
   }
 }
