@@ -55,6 +55,9 @@ public interface FileSets extends AutoCloseable {
   /** Returns the number of this member's undismissed copies, by set. Never blocks. */
   SortedMap<String, Integer> displaced();
 
+  /** Returns the number of paths that this member withholds, by set. Never blocks. */
+  SortedMap<String, Integer> withheld();
+
   /**
    * A tree without its contents.
    *

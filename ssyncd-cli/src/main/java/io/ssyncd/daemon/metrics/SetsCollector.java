@@ -50,6 +50,11 @@ public final class SetsCollector implements MultiCollector {
             "Preserved copies on this member that are neither in a version nor dismissed.",
             sets.displaced().entrySet().stream()
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
+        .gauge(
+            "ssyncd_files_withheld",
+            "Files and directories on this member that are left out of its versions.",
+            sets.withheld().entrySet().stream()
+                .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .counter(
             "ssyncd_files_refused",
             "Trees that this member did not take, by why.",

@@ -142,6 +142,11 @@ final class StandInSets implements FileSets {
   }
 
   @Override
+  public SortedMap<String, Integer> withheld() {
+    return new TreeMap<>();
+  }
+
+  @Override
   public SortedMap<String, Integer> displaced() {
     return new TreeMap<>();
   }

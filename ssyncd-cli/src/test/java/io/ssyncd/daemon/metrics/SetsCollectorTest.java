@@ -56,6 +56,7 @@ class SetsCollectorTest {
                   case "status" -> List.of(status());
                   case "counters" -> new TreeMap<>(counters);
                   case "displaced" -> new TreeMap<>(Map.of("web", 2));
+                  case "withheld" -> new TreeMap<>(Map.of("web", 5));
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }
@@ -86,6 +87,7 @@ class SetsCollectorTest {
             "ssyncd_files_equal{member=\"lb2\",set=\"web\"} 0.0",
             "ssyncd_files_equal{member=\"lb3\",set=\"web\"} 0.0",
             "ssyncd_files_displaced{set=\"web\"} 2.0",
+            "ssyncd_files_withheld{set=\"web\"} 5.0",
             "ssyncd_files_refused{reason=\"check\"} 3.0",
             "ssyncd_files_publish_seconds{} 1.5",
             "ssyncd_files_fetched_bytes{} 7.0")

@@ -23,6 +23,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** What operators ask of the sets of this host. */
@@ -155,10 +156,19 @@ abstract class OperatorSets implements FileSets {
 
   @Override
   public SortedMap<String, Integer> displaced() {
+    return countBySet(set -> set.state().displaced().count());
+  }
+
+  @Override
+  public SortedMap<String, Integer> withheld() {
+    return countBySet(set -> set.tree().withheld().size());
+  }
+
+  private SortedMap<String, Integer> countBySet(ToIntFunction<LocalSet> count) {
     SortedMap<String, Integer> counts = new TreeMap<>();
     HostSets now = host();
     if (now != null) {
-      now.all().forEach((name, set) -> counts.put(name, set.state().displaced().count()));
+      now.all().forEach((name, set) -> counts.put(name, count.applyAsInt(set)));
     }
     return counts;
   }

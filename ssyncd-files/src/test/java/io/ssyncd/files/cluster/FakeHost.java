@@ -12,6 +12,7 @@ import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -49,6 +50,10 @@ final class FakeHost {
 
   final List<Map<String, String>> aside = new ArrayList<>();
   private final Map<Displaced, String> displaced = new LinkedHashMap<>();
+
+  /** What its tree reports as withheld. */
+  volatile List<Withheld> withheld = List.of();
+
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
   private long version;
@@ -405,6 +410,11 @@ final class FakeHost {
 
     @Override
     public void observe() {}
+
+    @Override
+    public List<Withheld> withheld() {
+      return withheld;
+    }
 
     @Override
     public List<Displaced> displaced() {

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.Dismissal;
 import io.ssyncd.files.SetVersion.State;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import java.nio.file.Path;
@@ -70,6 +71,15 @@ class MergingTest {
         () -> ALL.stream().noneMatch(member -> texts(member, "files-not-started").isEmpty()));
     cluster.publish("a", "index", "first");
     awaitNone("files-not-started");
+  }
+
+  @Test
+  void withheldFilesAreNamedAndCountedOnTheirMember() throws Exception {
+    begin(true);
+    cluster.host("b").withheld = List.of(new Withheld("shop.key", Withheld.Cause.ACL));
+    assertThat(texts("b", "files-withheld")).singleElement().asString().contains("shop.key");
+    assertThat(cluster.sets("b").withheld()).isEqualTo(Map.of(SET, 1));
+    assertThat(cluster.sets("a").withheld()).isEqualTo(Map.of(SET, 0));
   }
 
   @Test
