@@ -4,7 +4,6 @@ import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
-import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
@@ -15,16 +14,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a member does for its set's versions: fetches, writes and checks the one that is staged, has
- * the current one live, and its service read it. On the set's thread, unless a method says
- * otherwise.
+ * Brings this member to the cluster's version of a set, step by step: {@link Preparation}, {@link
+ * VersionSwitch}, then the reload. Runs on the set's thread, unless a method says otherwise.
  */
 final class MemberSteps {
   /** Somebody may be editing: what fails so often, one after the other, fails for good. */
@@ -39,19 +35,12 @@ final class MemberSteps {
   private final Contents contents;
   private final Proposals proposals;
   private final WayBack wayBack;
+  private final Preparation preparation;
+  private final VersionSwitch versionSwitch;
   private final Runnable tell;
 
-  private final Lock switching = new ReentrantLock();
   private int failures;
-  private int unwritten;
 
-  /** The last version that it told to be ready for. */
-  private long agreed;
-
-  /** The last version that is known to be no edit of this host's live tree. */
-  private long brought;
-
-  private Progress prepared = Progress.NONE;
   private Progress reloaded;
   private String behind = "";
 
@@ -61,7 +50,6 @@ final class MemberSteps {
   private long blockedNanos;
   private long stuck;
   private long againNanos;
-  private long toldNanos;
   private volatile long turn;
 
   /** Runs {@code tell} before what may take long, so that others know of it. */
@@ -73,13 +61,16 @@ final class MemberSteps {
     this.contents = shared.contents();
     this.proposals = proposals;
     this.wayBack = new WayBack(tree, contents, shared.tuning().retryRefused());
+    this.preparation =
+        new Preparation(tree, shared, proposals, tell, refusal -> reloaded = refusal);
+    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals);
     this.tell = tell;
     this.reloaded = Progress.ready(memory.reloaded());
   }
 
   /** The newest version that was to be written and checked here. */
   Progress prepared() {
-    return prepared;
+    return preparation.progress();
   }
 
   /** The newest one that the service was to read. */
@@ -126,7 +117,7 @@ final class MemberSteps {
         }
         bring(wanted);
       }
-      forget(number);
+      preparation.discardUnless(number);
       SetVersion own = shared.table().of(name).of(memory.unproven());
       if (own != null && own.state() == State.PROVEN) {
         memory.unproven(0);
@@ -179,7 +170,7 @@ final class MemberSteps {
 
   private boolean isToDo(SetVersion wanted) {
     return wanted.state() == State.STAGED
-        ? !prepared.is(wanted.number(), Progress.State.READY)
+        ? !prepared().is(wanted.number(), Progress.State.READY)
         : wanted.number() != tree.live() || isToReload(wanted);
   }
 
@@ -203,86 +194,8 @@ final class MemberSteps {
   }
 
   private void prepare(SetVersion version) throws IOException, RefusedException {
-    long number = version.number();
-    if (prepared.is(number, Progress.State.READY)) {
-      return;
-    }
-    forget(number);
-    working(number, 0);
-    try {
-      if (version.state() == State.STAGED
-          && proposals.isWithdrawn(shared.table().of(name), version)) {
-        throw new RefusedException(
-            RefusedException.Reason.CONFLICT, "it was undone by files restore --last-known");
-      }
-      Hash its = version.manifest();
-      String author = version.author();
-      Manifest next =
-          contents.adding(
-              () -> {
-                Contents.Named named = shared.fetch().manifest(name, its, author);
-                wayBack.keepAll(held(), hash -> !named.contents().contains(hash));
-                Manifest manifest = named.manifest();
-                int all = manifest.entries().size() + 1;
-                shared
-                    .fetch()
-                    .bring(
-                        name, its, named.contents(), author, left -> working(number, all - left));
-                return manifest;
-              });
-      stage(number, next);
-      agreed = number;
-      prepared = Progress.ready(number);
-    } catch (RefusedException e) {
-      prepared = Progress.refused(number, Shared.reason(e));
-      throw e;
-    } catch (IOException e) {
-      // It is tried again: whoever has the contents may come back before it is too late.
-      prepared = Progress.working(number, prepared.done(), Shared.reason(e));
-      throw e;
-    }
-  }
-
-  private void working(long version, int done) {
-    // What held the last try up is the reason, if this one comes too late.
-    prepared = Progress.working(version, done, prepared.version() == version ? prepared.why() : "");
-    // Telling looks at the disk, and the leader asks no more often.
-    if (done == 0 || System.nanoTime() - toldNanos > shared.tuning().tick().toNanos()) {
-      toldNanos = System.nanoTime();
-      tell.run();
-    }
-  }
-
-  /** A disk that does not take it will not do so in a minute, for which all would wait. */
-  private void stage(long number, Manifest next) throws IOException, RefusedException {
-    try {
-      int fetched = next.entries().size() + 1;
-      tree.stage(number, next, written -> working(number, fetched + written));
-      unwritten = 0;
-    } catch (InterruptedIOException e) {
-      throw e;
-    } catch (IOException e) {
-      if (++unwritten >= MOST_FAILURES) {
-        unwritten = 0;
-        String why = "its files cannot be written: " + Shared.reason(e);
-        if (agreed == number) {
-          reloaded = Progress.refused(number, why); // as one that cannot switch
-        }
-        throw new RefusedException(RefusedException.Reason.BOUND, why);
-      }
-      throw e;
-    }
-  }
-
-  /** Lets go of another version that was staged, and is not to go live. */
-  private void forget(long wanted) throws IOException {
-    long last = prepared.version();
-    if (last != 0 && last != wanted) {
-      if (last != tree.live()) {
-        tree.unstage(last);
-      }
-      prepared = Progress.NONE;
-    }
+    preparation.prepare(
+        version, next -> wayBack.keepAll(held(), hash -> !next.contents().contains(hash)));
   }
 
   /**
@@ -297,7 +210,7 @@ final class MemberSteps {
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException e) {
-      prepared = Progress.NONE; // what was staged may be damaged
+      preparation.reset(); // what was staged may be damaged
       if (++failures >= MOST_FAILURES) {
         String why = "its files cannot be put in their place: " + Shared.reason(e);
         reloaded = Progress.refused(next.number(), why);
@@ -307,119 +220,20 @@ final class MemberSteps {
     }
   }
 
-  /** Nobody interrupts it: the tree is neither one version nor the other meanwhile. */
   private void switchTo(SetVersion next, Cause cause) throws IOException {
-    switching.lock();
-    try {
-      if (Thread.currentThread().isInterrupted()) {
-        throw new InterruptedIOException("this node ends");
-      }
-      switchNow(next, cause);
-    } finally {
-      switching.unlock();
-    }
+    versionSwitch.switchTo(next, cause);
+    preparation.reset();
+    reloaded = Progress.ready(memory.reloaded());
   }
 
   /** Has a thread give up what it waits for, but no switch. By any thread. */
   void interrupt(Thread thread) {
-    switching.lock();
-    try {
-      thread.interrupt();
-    } finally {
-      switching.unlock();
-    }
-  }
-
-  private void switchNow(SetVersion next, Cause cause) throws IOException {
-    if (tree.live() == 0) {
-      memory.reloaded(0); // it may have begun with an empty directory
-    }
-    long base = tree.resume();
-    Versions versions = shared.table().of(name);
-    Manifest manifest = contents.load(next.manifest()).manifest();
-    boolean preserveBase =
-        holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.of(base), manifest);
-    boolean duplicate =
-        next.state() != State.PROVEN
-            && !proposals.made(versions, next)
-            && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
-    if (duplicate && !preserveBase) {
-      memory.unproven(next.number()); // A crash during the switch must not lose this.
-    }
-    memory.switching(base, next.number(), next.manifest());
-    boolean aside = false;
-    if (cause.merges() && proposals.made(versions, next)) {
-      tree.acknowledge(next.number(), manifest);
-    } else {
-      Cause actual = preserveBase && cause.merges() ? Cause.ROLLED_BACK : cause;
-      aside = tree.switchTo(next.number(), manifest, actual, preserveBase);
-    }
-    if (next.number() != base) {
-      brought = proposals.broughtIn(versions, next) ? next.number() : 0;
-    }
-    memory.unproven(duplicate || isUnprovenEdit(next) ? next.number() : 0);
-    proposals.clear();
-    prepared = Progress.NONE;
-    reloaded = Progress.ready(memory.reloaded());
-    contents.pin(name, "held", next.manifest());
-    contents.unpin(name, "read");
-    log.info("{}: version {} of {} is live", name, next.number(), next.author());
-    if (aside) {
-      log.warn("{}: what was edited here is put aside for version {}", name, next.number());
-      shared.counters().add("aside", 1);
-    }
-  }
-
-  /**
-   * Returns whether the directory holds files that were edited on this member and never proven.
-   * They are in no version that counts, so a switch must preserve them like edits.
-   */
-  private boolean holdsUnprovenEdits(Versions versions, long base) {
-    SetVersion held = versions.of(base);
-    if (held == null ? base != 0 && memory.unproven() == base : isUnprovenEdit(held)) {
-      return true;
-    }
-    // An interrupted switch may have left files of a later version.
-    return tree.live() != base
-        && versions.all().stream()
-            .anyMatch(
-                each -> each.number() > base && each.state() == State.BACK && isUnprovenEdit(each));
-  }
-
-  private boolean isUnprovenEdit(SetVersion version) {
-    return version.state() != State.PROVEN
-        && (memory.unproven() == version.number()
-            || (version.author().equals(shared.self()) && version.number() != brought));
-  }
-
-  private boolean rewroteRolledBackFile(@Nullable SetVersion held, Manifest next)
-      throws IOException {
-    return held != null
-        && held.state() == State.BACK
-        && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
-  }
-
-  /** Compares the directory with two versions. In doubt there is an edit, which costs a copy. */
-  private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
-      throws IOException {
-    Hash held = base == 0 ? null : manifestOf(base);
-    if (held == null) {
-      return base != 0;
-    }
-    try {
-      return detector.finds(shared.fetch().manifest(name, held, "").manifest(), tree.read(), next);
-    } catch (InterruptedIOException e) {
-      throw e;
-    } catch (IOException | RefusedException e) {
-      log.debug("{}: the directory cannot be compared with version {}", name, base, e);
-      return true;
-    }
+    versionSwitch.interrupt(thread);
   }
 
   /** The manifest of a version that is live here, or was; null if nobody remembers it. */
   @Nullable Hash manifestOf(long version) {
-    SetVersion known = shared.table().of(name).of(version);
-    return known == null ? memory.manifest(version) : known.manifest();
+    return versionSwitch.manifestOf(version);
   }
 
   private void reload(SetVersion current) throws IOException, RefusedException {
@@ -503,7 +317,7 @@ final class MemberSteps {
     Collections.reverse(all);
     for (SetVersion each : all) {
       if (each.state() == State.PROVEN && contents.isWhole(each.manifest())) {
-        forget(0);
+        preparation.discardUnless(0);
         prepare(each);
         proposals.withdraw();
         switchTo(each, Cause.LAST_KNOWN);

@@ -1,0 +1,159 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.SetVersion.State;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Switches the live directory to a prepared version, and decides whether the outgoing version's
+ * files must be preserved as this member's edits. Runs on the set's thread.
+ */
+final class VersionSwitch {
+  private static final Logger log = LoggerFactory.getLogger(VersionSwitch.class);
+
+  private final String name;
+  private final LocalTree tree;
+  private final SetMemory memory;
+  private final Shared shared;
+  private final Contents contents;
+  private final Proposals proposals;
+
+  /** Held during a switch, so that no interrupt leaves the directory between two versions. */
+  private final Lock switching = new ReentrantLock();
+
+  /** The live version if this member made it with {@code --from} or a restore; otherwise 0. */
+  private long imported;
+
+  VersionSwitch(LocalTree tree, SetMemory memory, Shared shared, Proposals proposals) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.memory = memory;
+    this.shared = shared;
+    this.contents = shared.contents();
+    this.proposals = proposals;
+  }
+
+  /** Switches to a prepared version. {@link #interrupt} waits until this returns. */
+  void switchTo(SetVersion next, Cause cause) throws IOException {
+    switching.lock();
+    try {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("this node ends");
+      }
+      switchNow(next, cause);
+    } finally {
+      switching.unlock();
+    }
+  }
+
+  /** Interrupts a thread once no switch is in progress. Any thread may call it. */
+  void interrupt(Thread thread) {
+    switching.lock();
+    try {
+      thread.interrupt();
+    } finally {
+      switching.unlock();
+    }
+  }
+
+  private void switchNow(SetVersion next, Cause cause) throws IOException {
+    if (tree.live() == 0) {
+      memory.reloaded(0); // it may have begun with an empty directory
+    }
+    long base = tree.resume();
+    Versions versions = shared.table().of(name);
+    Manifest manifest = contents.load(next.manifest()).manifest();
+    boolean preserveBase =
+        holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.of(base), manifest);
+    boolean duplicate =
+        next.state() != State.PROVEN
+            && !proposals.made(versions, next)
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
+    if (duplicate && !preserveBase) {
+      memory.unproven(next.number()); // A crash during the switch must not lose this.
+    }
+    memory.switching(base, next.number(), next.manifest());
+    boolean aside = false;
+    if (cause.merges() && proposals.made(versions, next)) {
+      tree.acknowledge(next.number(), manifest);
+    } else {
+      Cause actual = preserveBase && cause.merges() ? Cause.ROLLED_BACK : cause;
+      aside = tree.switchTo(next.number(), manifest, actual, preserveBase);
+    }
+    if (next.number() != base) {
+      imported = proposals.broughtIn(versions, next) ? next.number() : 0;
+    }
+    memory.unproven(duplicate || isUnprovenEdit(next) ? next.number() : 0);
+    proposals.clear();
+    contents.pin(name, "held", next.manifest());
+    contents.unpin(name, "read");
+    log.info("{}: version {} of {} is live", name, next.number(), next.author());
+    if (aside) {
+      log.warn("{}: what was edited here is put aside for version {}", name, next.number());
+      shared.counters().add("aside", 1);
+    }
+  }
+
+  /**
+   * Returns whether the directory holds files that were edited on this member and never proven.
+   * They are in no version that counts, so a switch must preserve them like edits.
+   */
+  private boolean holdsUnprovenEdits(Versions versions, long base) {
+    SetVersion held = versions.of(base);
+    if (held == null ? base != 0 && memory.unproven() == base : isUnprovenEdit(held)) {
+      return true;
+    }
+    // An interrupted switch may have left files of a later version.
+    return tree.live() != base
+        && versions.all().stream()
+            .anyMatch(
+                each -> each.number() > base && each.state() == State.BACK && isUnprovenEdit(each));
+  }
+
+  private boolean isUnprovenEdit(SetVersion version) {
+    return version.state() != State.PROVEN
+        && (memory.unproven() == version.number()
+            || (version.author().equals(shared.self()) && version.number() != imported));
+  }
+
+  private boolean rewroteRolledBackFile(@Nullable SetVersion held, Manifest next)
+      throws IOException {
+    return held != null
+        && held.state() == State.BACK
+        && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
+  }
+
+  /** Compares the directory with two versions. In doubt there is an edit, which costs a copy. */
+  private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
+      throws IOException {
+    Hash held = base == 0 ? null : manifestOf(base);
+    if (held == null) {
+      return base != 0;
+    }
+    try {
+      return detector.finds(shared.fetch().manifest(name, held, "").manifest(), tree.read(), next);
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException | RefusedException e) {
+      log.debug("{}: the directory cannot be compared with version {}", name, base, e);
+      return true;
+    }
+  }
+
+  /** Returns the manifest of a version that is or was live here, or null if it is unknown. */
+  @Nullable Hash manifestOf(long version) {
+    SetVersion known = shared.table().of(name).of(version);
+    return known == null ? memory.manifest(version) : known.manifest();
+  }
+}
