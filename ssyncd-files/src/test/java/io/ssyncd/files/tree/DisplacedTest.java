@@ -197,6 +197,19 @@ class DisplacedTest {
     assertThat(Stat.of(two.etc.resolve("b")).permissions()).isEqualTo(0640);
   }
 
+  @Test
+  void whatTwoMembersCreateGetsTheNarrowerMode() throws Exception {
+    Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
+    Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
+    Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
+    Files.setAttribute(one.write("same", "1").etc.resolve("same"), "unix:mode", 0640);
+    two.take(8, one.collect(), one);
+    assertThat(Stat.of(two.etc.resolve("keys")).permissions()).isEqualTo(0700);
+    assertThat(Stat.of(two.etc.resolve("same")).permissions()).isEqualTo(0600);
+    assertThat(two.etc.resolve("keys/theirs")).exists();
+    assertThat(copies()).isEmpty();
+  }
+
   /** After the first rename, the rest of the deletions would pass for an ordinary edit. */
   @Test
   void anEmptiedDirectoryIsRefilledEvenIfTheSwitchIsInterrupted() throws Exception {
