@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -37,12 +38,19 @@ record Setup(List<Integer> values, String directory) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                set.only().isEmpty() ? set.exclude() : List.of(set.exclude(), set.only()),
+                patterns(set),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
             .toList(),
         "");
+  }
+
+  /** The order of patterns has no effect, but 1.0.0 compares it, so it counts without only. */
+  private static List<?> patterns(FileSet set) {
+    return set.only().isEmpty()
+        ? set.exclude()
+        : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));
   }
 
   /** The same, with the directory that is at a path now. */

@@ -40,6 +40,22 @@ class SetupTest {
   }
 
   @Test
+  void onlyIsComparedRegardlessOfOrderAndRepetition() {
+    Setup own = selecting(List.of("a", "b"), List.of("x", "y"));
+
+    assertThat(own.differences(selecting(List.of("b", "a", "b"), List.of("y", "x")))).isEmpty();
+    assertThat(own.differences(selecting(List.of("a"), List.of("x", "y"))))
+        .containsExactly("exclude or only");
+  }
+
+  private static Setup selecting(List<String> only, List<String> exclude) {
+    List<String> none = List.of();
+    Path path = Path.of("/srv/web");
+    return Setup.of(
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, only));
+  }
+
+  @Test
   void oneDirectoryIsKnownByWhateverName(@TempDir Path dir) throws Exception {
     Setup setup = of("/srv/web", List.of(), 10);
     Path one = Files.createDirectory(dir.resolve("one"));
