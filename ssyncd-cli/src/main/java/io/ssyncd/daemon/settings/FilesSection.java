@@ -161,7 +161,7 @@ final class FilesSection {
 
   private static List<String> only(Section set) {
     List<String> only = set.strings("only", List.of());
-    if (only.isEmpty() && set.has("only")) {
+    if (set.isEmptyList("only")) {
       set.wrong("only", "is empty; remove it to select the whole directory");
     } else if (only.size() > MOST_PATTERNS) {
       set.wrong("only", "has more than " + MOST_PATTERNS + " patterns");

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigList;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigOrigin;
 import com.typesafe.config.ConfigUtil;
@@ -211,6 +212,11 @@ final class Section implements KindSettings {
   public List<String> strings(String key, List<String> fallback) {
     asked.read(pathOf(key), "list", String.join(", ", fallback));
     return scalar(key, fallback, () -> atomic(key).getStringList("v"));
+  }
+
+  /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
+  boolean isEmptyList(String key) {
+    return value(key) instanceof ConfigList list && list.isEmpty();
   }
 
   /** A list of strings, or a string for a list of one; empty if the key is not there. */

@@ -157,6 +157,7 @@ class FilesSectionTest {
         "sets { x { path = /etc, only = [hosts] } } | files.sets.x.path is a directory of the"
             + " system",
         "sets { x { path = /srv/x, only = [] } } | files.sets.x.only is empty",
+        "sets { x { path = /srv/x, only = a.cfg } } | files.sets.x.only has type STRING",
         "sets { x { path = /srv/x, only = [a/b] } } | files.sets.x.only has \"a/b\": give a name",
         "sets { x { path = /srv/x, only = [\"..\"] } } | files.sets.x.only has \"..\": give a name",
         "sets { x { path = /srv/x, settle = 1 ms } } | files.sets.x.settle is 100 ms to",
