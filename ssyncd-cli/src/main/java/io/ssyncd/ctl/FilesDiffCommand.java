@@ -14,9 +14,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "diff",
     description = {
-      "What this host's files have that a member or a version has not: behind a plus;",
-      "what they lack behind a minus. Files that their owner alone may read are named",
-      "without their lines."
+      "Compares this host's files with a version or with another member.",
+      "A plus marks lines that only this host has, and a minus lines that it lacks.",
+      "Files that only their owner may read are listed without their lines."
     },
     footer = {
       "",

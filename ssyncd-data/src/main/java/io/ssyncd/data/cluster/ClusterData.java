@@ -99,7 +99,10 @@ public final class ClusterData implements ClusterService, Datasets {
         return Waits.result(loop.drop(name, dryRun));
       }
     }
-    throw DataException.refused("nothing of that name is set aside on " + member.member());
+    throw DataException.refused(
+        "nothing of that name is set aside on "
+            + member.member()
+            + ". Run ssyncdctl data on the member that warns of data-aside for the names");
   }
 
   @Override

@@ -142,7 +142,7 @@ final class SetLoop {
       return Readiness.unavailable("it failed to go live on this member");
     }
     if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
-      return Readiness.unavailable("it is in use by another process (data-busy)");
+      return Readiness.unavailable("it is still in use by a process or a mount (data-busy)");
     }
     if (!catalogue.live().equals(cluster.self)) {
       if (!facts.obstacles().isEmpty() || (last != null && follower.isLivePathBlocked())) {

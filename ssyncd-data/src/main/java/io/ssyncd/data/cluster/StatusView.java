@@ -116,10 +116,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     if (catalogue == null) {
       all.add(
           WarningCatalogue.DATA_NOT_STARTED.with(
-              set
-                  + " is not replicated before ssyncdctl data start "
-                  + set
-                  + ", on the member that holds it"));
+              set + ": it has not been started, so none of its data is replicated"));
       return all;
     }
     if (!isServing(set)) {
@@ -173,7 +170,9 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
       all.add(
           WarningCatalogue.DATA_ASIDE.with(
               set
-                  + ": this host keeps what the live set may not have: "
+                  + ": data that the live set may lack was set aside on this host, in data.sets."
+                  + set
+                  + ".copies: "
                   + String.join(", ", facts.aside())));
     }
     if (!facts.unreplicated().isEmpty()) {

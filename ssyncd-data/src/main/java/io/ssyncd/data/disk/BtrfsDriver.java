@@ -174,8 +174,9 @@ final class BtrfsDriver implements DataDriver {
       throw DataException.refused(
           live
               + (Files.exists(live)
-                  ? " is no subvolume: make one with btrfs subvolume create"
-                  : " does not exist on this member"));
+                  ? " is no subvolume. Rename it, run btrfs subvolume create, and move the data in"
+                  : " does not exist on this member. Start the set on the member that has the data,"
+                        + " or run btrfs subvolume create"));
     }
     capture = null;
     aside.keep(down, epoch);

@@ -74,7 +74,9 @@ final class SetReadiness {
   private static Readiness judge(LocalSet local, MemberState state, long current) {
     if (!local.unreadable().isEmpty()) {
       return Readiness.notReady(
-          local.isGone() ? "its directory is missing" : "its files cannot be read");
+          local.isGone()
+              ? "its directory is missing"
+              : "its files cannot be read, or break a limit of file sets");
     }
     if (state.live() != current) {
       return state.text().isEmpty()

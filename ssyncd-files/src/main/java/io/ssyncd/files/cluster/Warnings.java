@@ -155,10 +155,9 @@ final class Warnings {
     if (!aside.isEmpty()) {
       add(
           WarningCatalogue.FILES_ASIDE,
-          "what was edited on this host and came into no version is in "
+          "this host keeps copies of edits that left the live directory in "
               + aside.get(0)
-              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " more beside it" : "")
-              + ": take what is still wanted into the live files, and delete the rest");
+              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " more beside it" : ""));
     }
     if (!local.tree().isWatched() && !local.isGone()) {
       add(

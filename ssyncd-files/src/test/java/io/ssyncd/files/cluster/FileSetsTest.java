@@ -397,7 +397,7 @@ class FileSetsTest {
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
     assertThat(tree("b").equal()).isFalse();
     assertThat(tree("b").text()).contains("out leads out of the set");
-    awaitReadiness("b", "cannot be read");
+    awaitReadiness("b", "cannot be read, or break a limit");
     assertThat(cluster.sets("a").manifest(SET, "b"))
         .failsWithin(PATIENCE)
         .withThrowableThat()

@@ -93,7 +93,7 @@ public enum WarningCatalogue {
         case "recent" -> "There, load the iptables rules, and check recent.enabled.";
         case "nft" -> "There, load the nftables rules; check IP forwarding and nft.enabled.";
         case "files" -> "Run ssyncdctl files status on that member.";
-        case "dataset" -> "Run ssyncdctl data status on that member.";
+        case "dataset" -> "Run ssyncdctl status on that member and on the leader.";
         case "vip" -> VIP_REFUSED.advice(warning);
         case "cluster" -> "Check the network between the members, and where the VIP is.";
         default -> super.advice(warning);
@@ -835,11 +835,12 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Conflicting local edits were set aside",
-      "Review .ssyncd/aside in that directory, then delete what you do not need.",
+      "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
       "This host has copies of edits that left the live directory. They include dismissed copies"
           + " and those that release 1.0.0 made, which `files-displaced` does not report.",
       "Review `.ssyncd/aside/VERSION` below the set's `path`, and copy what you still want into the"
-          + " live files. Deleting those directories ends the warning."),
+          + " live files. Deleting those directories ends the warning. If `files-displaced` names"
+          + " them, run `ssyncdctl files dismiss SET` first."),
   FILES_BEHIND(
       Topic.FILES,
       Severity.DEGRADED,
@@ -960,7 +961,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset is still in use on the former leader",
-      "Stop the program that uses it, ideally in hooks.draining.",
+      "Stop or unmount what uses it, ideally in hooks.draining.",
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
           + " still uses the set. The daemon retries.",
       "Stop or unmount the user that the message names; on ZFS, `fuser -vm` finds it. Let the"
@@ -992,7 +993,8 @@ public enum WarningCatalogue {
       "A nested btrfs subvolume or another file system lies below the live set. No copy has its"
           + " contents, so the standbys are not ready.",
       "Convert it to a plain directory, or move it into a set of its own. If its contents need no"
-          + " copy, list it in `data.sets.NAME.unreplicated`."),
+          + " copy, list it in `data.sets.NAME.unreplicated` on all members, and restart them in"
+          + " turn."),
   DATA_STRAY(
       Topic.DATASETS,
       Severity.NOTICE,
