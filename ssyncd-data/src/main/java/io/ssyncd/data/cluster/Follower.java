@@ -13,6 +13,7 @@ final class Follower {
   final LongAdder pulled = new LongAdder();
   private final Cluster cluster;
   private final LocalSet local;
+  private final FullCopyFallback fallback;
   private volatile @Nullable Asking asking;
   private volatile boolean livePathBlocked;
 
@@ -24,6 +25,7 @@ final class Follower {
   Follower(Cluster cluster, LocalSet local) {
     this.cluster = cluster;
     this.local = local;
+    this.fallback = new FullCopyFallback(local.name);
   }
 
   /** Another member's set, for as long as an epoch lasts. */
@@ -91,7 +93,10 @@ final class Follower {
 
   private Generation pull(Offered offered, Catalogue catalogue) throws IOException {
     try {
-      return local.pull(offered, catalogue);
+      fallback.pull(
+          offered.offer(),
+          offer -> local.pull(new Offered(offered.generation(), offer), catalogue));
+      return offered.generation();
     } catch (IOException e) {
       // What a file system refuses, as too large, may be gone from the next generation.
       begun = e instanceof DataException ? null : offered.generation();

@@ -25,13 +25,11 @@ final class LocalSet {
   final String name;
   final DataDriver disk;
   private final DataConfig config;
-  private final FullCopyFallback fallback;
 
   LocalSet(String name, DataDriver disk, DataConfig config) {
     this.name = name;
     this.disk = disk;
     this.config = config;
-    this.fallback = new FullCopyFallback(name);
   }
 
   /** The newest generation of the line that is whole here; null if there is none. */
@@ -156,7 +154,7 @@ final class LocalSet {
   /** Success is not that two programs said so, but that the generation is here. */
   Generation pull(Offered offered, Catalogue catalogue) throws IOException {
     Generation generation = offered.generation();
-    fallback.pull(offered.offer(), offer -> disk.pull(generation.name(), offer, catalogue.epoch()));
+    disk.pull(generation.name(), offered.offer(), catalogue.epoch());
     if (!disk.snapshots().contains(generation.snapshot())) {
       throw new IOException(generation.name() + " was received, and is not whole");
     }
