@@ -6,7 +6,8 @@ import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.disk.ZfsMountTable.Mount;
 import io.ssyncd.data.disk.ZfsPart.Mark;
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -14,7 +15,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -159,14 +159,17 @@ final class ZfsAside {
     return Path.of(path).resolveSibling("." + item).toString();
   }
 
-  /** Does not follow links. */
+  /** Does not follow links, and keeps no list of the files, of which there can be millions. */
   private static void deleteTree(Path top) throws IOException {
-    try (Stream<Path> walk = Files.walk(top)) {
-      for (Path each : walk.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(each);
+    if (Files.isDirectory(top, NOFOLLOW_LINKS)) {
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(top)) {
+        for (Path entry : entries) {
+          deleteTree(entry);
+        }
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
       }
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
     }
+    Files.delete(top);
   }
 }

@@ -74,7 +74,7 @@ final class ZfsMountPoints {
     String above = ZfsPool.parent(pool.live);
     if (!pool.exists(above)) {
       obstacles.add(above + " does not exist");
-    } else if (!tree.isEmpty() && points.isEmpty()) {
+    } else if (!tree.isEmpty() && points.isEmpty() && !tree.get(0).own().contains("mountpoint")) {
       obstacles.add("no dataset would be mounted, because " + above + " has no mount point");
     }
     tree.stream()

@@ -296,6 +296,33 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
+  void aMissingMountPointIsAnObstacleOnlyIfItIsInherited() throws IOException {
+    String above = "tank/unmounted-" + b.set.name();
+    b.zfs("create", "-o", "mountpoint=none", above);
+    b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.copies());
+    b.useCopies(Path.of(b.set.copies()));
+    assertThat(b.driver.facts().obstacles()).singleElement().asString().contains(above);
+
+    a.zfs("set", "mountpoint=none", a.set.live());
+    a.snapshot(2);
+    b.pull(a, 2);
+
+    assertThat(b.driver.facts().obstacles()).isEmpty();
+  }
+
+  @Test
+  void dropDeletesNestedFilesWithoutFollowingLinks() throws IOException {
+    b.sh("mkdir -p $1/a/b $1-target; touch $1/a/b/file; echo kept > $1-target/text");
+    b.sh("ln -s ../../$1-target $1/a/link");
+    b.goLive(1);
+
+    b.driver.drop(lost(), false);
+
+    assertThat(b.file("").resolveSibling("." + lost())).doesNotExist();
+    assertThat(b.file("").resolveSibling(b.set.name() + "-target/text")).hasContent("kept");
+  }
+
+  @Test
   void aDryRunListsEveryDatasetAndSnapshot() throws IOException {
     children("p");
     b.zfs("snapshot", copyOnB() + "/p@mine");
