@@ -410,6 +410,24 @@ final class Drill {
     is("left", b.facts().aside(), List.of("www.lost-1-2"));
   }
 
+  void linkAtMountPoint() throws Exception {
+    copy(a, b, MB);
+    sh("mkdir /$B/target; echo 1 >/$B/target/here; ln -s target /$B/www");
+    handOver(a, b);
+    is("mounted at", sh("findmnt -no target -S $B/www"), "/b/" + top + "/target");
+    is("set aside", b.facts().aside(), List.of("www.lost-1"));
+  }
+
+  /** An overlay has a private mount of its upper directory, so an unmount succeeds under it. */
+  void overlay() throws Exception {
+    sh("cd /$A; mkdir www/upper www/work lower merged");
+    String layers = "lowerdir=/$A/lower,upperdir=/$A/www/upper,workdir=/$A/www/work";
+    sh("modprobe overlay; mount -t overlay none /$A/merged -o " + layers);
+    fails(Reason.BUSY, () -> a.takeDown(1));
+    sh("umount /$A/merged");
+    a.takeDown(1);
+  }
+
   void dryRun() throws Exception {
     copy(a, b, MB);
     sh("zfs snapshot $B/copies/www@mine");

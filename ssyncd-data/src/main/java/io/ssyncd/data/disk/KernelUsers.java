@@ -8,7 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -73,17 +75,15 @@ final class KernelUsers {
       log.trace("This host has no NFS server", e);
       return List.of();
     }
-    List<String> spellings = List.of(directory + "/", Mounts.real(directory) + "/");
-    return text.lines()
-        .map(line -> Mounts.unescape(line.split("\\s", -1)[0]))
-        .filter(export -> export.startsWith("/"))
-        .filter(
-            export -> {
-              String root = export.endsWith("/") ? export : export + "/";
-              return spellings.stream()
-                  .anyMatch(own -> own.startsWith(root) || root.startsWith(own));
-            })
-        .distinct()
-        .toList();
+    String own = Mounts.resolved(directory.toString()) + "/";
+    Set<String> exports = new LinkedHashSet<>();
+    for (String line : text.lines().filter(each -> each.startsWith("/")).toList()) {
+      String export = Mounts.unescape(line.split("\\s", -1)[0]);
+      String root = Mounts.resolved(export).replaceFirst("/*$", "/");
+      if (own.startsWith(root) || root.startsWith(own)) {
+        exports.add(export);
+      }
+    }
+    return List.copyOf(exports);
   }
 }

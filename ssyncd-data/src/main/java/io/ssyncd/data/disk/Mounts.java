@@ -1,6 +1,7 @@
 package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DataException;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -50,6 +51,12 @@ final class Mounts {
     } catch (NoSuchFileException missingParent) {
       return path;
     }
+  }
+
+  /** Resolves all links in a path from a mount or export table, if this process can find it. */
+  static String resolved(String path) throws IOException {
+    File file = new File(path);
+    return file.exists() ? file.getCanonicalPath() : path;
   }
 
   /** Returns the mount point in a line of {@code /proc/PID/mountinfo}. */

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -160,6 +161,11 @@ final class ZfsDriver implements DataDriver {
   public void takeDown(long epoch) throws IOException {
     List<ZfsPart> parts = pool.tree(pool.live);
     mountByUsAlone(parts);
+    Optional<String> overlay = pool.mounts.overlayOn(pool.live);
+    if (overlay.isPresent()) {
+      throw new DataException(
+          DataException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
+    }
     boolean stranger = pool.exists(pool.copy); // The set is there, so this is another.
     if (!stranger) {
       for (ZfsPart part : parts) { // The last snapshot must have all that fsync acknowledged.

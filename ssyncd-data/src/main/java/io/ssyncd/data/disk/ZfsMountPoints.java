@@ -106,6 +106,7 @@ final class ZfsMountPoints {
     }
     for (String stray : strays) {
       new ZfsAside(pool).keepFiles(stray, epoch);
+      Files.createDirectories(file(Path.of(stray))); // The mount point may be a link to it.
     }
   }
 

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The mounts and files that the {@code zfs} program sees.
@@ -31,10 +32,23 @@ record ZfsMountTable(Path process) {
 
   /** Returns all mounts, oldest first. */
   List<Mount> read() throws IOException {
-    return new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8)
-        .lines()
-        .map(ZfsMountTable::parse)
-        .toList();
+    return text().lines().map(ZfsMountTable::parse).toList();
+  }
+
+  /** Returns an overlay that writes into the dataset or one below it. It prevents no unmount. */
+  Optional<String> overlayOn(String dataset) throws IOException {
+    List<Mount> own = read().stream().filter(mount -> mount.isOf(dataset)).toList();
+    for (KernelUsers.User overlay : KernelUsers.overlays(text())) {
+      String upper = Mounts.resolved(overlay.path()) + "/";
+      if (own.stream().anyMatch(mount -> upper.startsWith(mount.point() + "/"))) {
+        return Optional.of(overlay.name());
+      }
+    }
+    return Optional.empty();
+  }
+
+  private String text() throws IOException {
+    return new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
   }
 
   /** Returns where this process finds an absolute path of that namespace. */
