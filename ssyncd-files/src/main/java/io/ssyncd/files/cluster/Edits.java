@@ -56,7 +56,7 @@ final class Edits {
       reason = null;
       refused = null;
     } else if (!tree.set().auto()) {
-      problem = "edits of this host are not published";
+      problem = MemberState.UNPUBLISHED;
     } else if (!underWay
         && now.open() == null
         && !digest.equals(refused)
@@ -87,6 +87,6 @@ final class Edits {
       againNanos = System.nanoTime() + shared.tuning().retryRefused().toNanos();
     }
     String why = version == null ? Shared.reason(error) : version.why();
-    problem = "edits of this host are not published: " + why;
+    problem = MemberState.UNPUBLISHED + ": " + why;
   }
 }

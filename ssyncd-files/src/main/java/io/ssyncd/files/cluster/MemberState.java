@@ -48,6 +48,20 @@ record MemberState(
     String text,
     DisplacedReport displaced) {
 
+  /** How {@link #text} begins for unpublished edits, also in release 1.0.0. */
+  static final String UNPUBLISHED = "edits of this host are not published";
+
+  /** How {@link #text} begins for withheld files. */
+  static final String WITHHELD = "not replicated: ";
+
+  /**
+   * Returns whether {@link #text} names something that keeps the member from applying a version.
+   * Unpublished edits and withheld files do not.
+   */
+  boolean isBlocked() {
+    return !text.isEmpty() && !text.startsWith(UNPUBLISHED) && !text.startsWith(WITHHELD);
+  }
+
   private MemberState with(DisplacedReport report) {
     return new MemberState(
         live, whole, digest, read, readMs, prepared, reloaded, setup, text, report);

@@ -71,7 +71,7 @@ final class SetReadiness {
         .collect(Collectors.toSet());
   }
 
-  private static Readiness judge(LocalSet local, MemberState state, long current) {
+  static Readiness judge(LocalSet local, MemberState state, long current) {
     if (!local.unreadable().isEmpty()) {
       return Readiness.notReady(
           local.isGone()
@@ -79,7 +79,7 @@ final class SetReadiness {
               : "its files cannot be read, or break a limit of file sets");
     }
     if (state.live() != current) {
-      return state.text().isEmpty()
+      return !state.isBlocked()
           ? Readiness.catchingUp("version " + current + " is being applied", 0, Duration.ZERO)
           : Readiness.notReady(
               "it cannot apply version " + current + "; see ssyncdctl files status");

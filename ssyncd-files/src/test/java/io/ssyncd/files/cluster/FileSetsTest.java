@@ -10,6 +10,7 @@ import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetStatus;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.SetVersion.State;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -56,6 +57,21 @@ class FileSetsTest {
           return now != null
               && (reason.isEmpty() ? now.equals(Readiness.READY) : now.reason().contains(reason));
         });
+  }
+
+  @Test
+  void editsAndWithheldFilesAreNoFailureToApplyTheNextVersion() throws Exception {
+    begin(false, "a", "b", "w");
+    long next = cluster.publish("a", "index", "hello").number() + 1;
+    awaitReadiness("b", "");
+    cluster.host("a").withheld = List.of(new Withheld("shop.key", Withheld.Cause.ACL));
+    cluster.host("b").edit("page", "draft");
+    for (String member : List.of("a", "b")) {
+      LocalSet local = cluster.sets(member).started().all().get(SET);
+      awaitThat(member + " reports its files", () -> !local.state().text().isEmpty());
+      assertThat(SetReadiness.judge(local, local.state(), next).reason())
+          .isEqualTo("version " + next + " is being applied");
+    }
   }
 
   @Test
