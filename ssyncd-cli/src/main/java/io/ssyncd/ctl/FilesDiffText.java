@@ -10,6 +10,16 @@ final class FilesDiffText {
   private FilesDiffText() {}
 
   static String of(JsonNode diff) {
+    if (!diff.hasNonNull("withheld")) {
+      return files(diff);
+    }
+    String withheld =
+        Prose.of(
+            "", "  ", "Withheld on this host, and not compared: " + diff.path("withheld").asText());
+    return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
+  }
+
+  private static String files(JsonNode diff) {
     String against = diff.path("against").asText();
     if (diff.path("files").isEmpty()) {
       return "no difference" + (against.isEmpty() ? "" : " to " + name(against)) + "\n";

@@ -55,8 +55,8 @@ public interface FileSets extends AutoCloseable {
   /** Returns the number of this member's undismissed copies, by set. Never blocks. */
   SortedMap<String, Integer> displaced();
 
-  /** Returns the number of paths that this member withholds, by set. Never blocks. */
-  SortedMap<String, Integer> withheld();
+  /** Returns the paths that this member withholds, by set. Never blocks. */
+  SortedMap<String, List<Withheld>> withheld();
 
   /**
    * A tree without its contents.

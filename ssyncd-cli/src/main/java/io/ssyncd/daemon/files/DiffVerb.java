@@ -14,6 +14,7 @@ import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetStatus;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.List;
@@ -58,14 +59,20 @@ final class DiffVerb extends Named {
     int readers = access.role() == Role.VIEWERS ? Readers.OTHERS : Readers.GROUP | Readers.OTHERS;
     ShownLines lines = new ShownLines(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.of(before, live);
+    // A manifest has the last published state of a withheld file, which would look equal.
+    List<Withheld> withheld = sets.withheld().getOrDefault(name, List.of());
+    boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =
         JsonNodeFactory.instance
             .objectNode()
             .put("version", 1)
             .put("set", name)
             .put("against", of)
-            .put("result", changes.isEmpty() ? "equal" : "differs")
+            .put("result", equal ? "equal" : "differs")
             .put("more", Math.max(0, changes.size() - MOST_FILES));
+    if (!withheld.isEmpty()) {
+      result.put("withheld", Withheld.describe(withheld));
+    }
     ArrayNode files = result.putArray("files");
     for (TreeDiff.Change change : changes.subList(0, Math.min(MOST_FILES, changes.size()))) {
       ObjectNode file = files.addObject().put("path", change.path()).put("change", change.word());
@@ -75,7 +82,7 @@ final class DiffVerb extends Named {
       file.set("after", facts(change.after()));
       lines.into(file, change);
     }
-    reply.result(changes.isEmpty() ? Exit.OK : Exit.REFUSED, result);
+    reply.result(equal ? Exit.OK : Exit.REFUSED, result);
   }
 
   /** Without a word it is what is live by the cluster's word; nothing before the first version. */

@@ -54,7 +54,7 @@ public final class SetsCollector implements MultiCollector {
             "ssyncd_files_withheld",
             "Files and directories on this member that are left out of its versions.",
             sets.withheld().entrySet().stream()
-                .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
+                .map(set -> new Point(set.getValue().size(), Labels.of("set", set.getKey()))))
         .counter(
             "ssyncd_files_refused",
             "Trees that this member did not take, by why.",

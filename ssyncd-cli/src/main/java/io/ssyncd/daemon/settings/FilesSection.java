@@ -169,6 +169,13 @@ final class FilesSection {
     for (String each : only) {
       if (each.length() > MOST_PATTERN_CHARS) {
         set.wrong("only", "has a pattern of more than " + MOST_PATTERN_CHARS + " characters");
+      } else if (each.contains(" ")) {
+        set.wrong(
+            "only",
+            "has \""
+                + each
+                + "\" as one pattern: separate patterns with commas, and write ? for a space in a"
+                + " name");
       } else if (!each.matches("[^/]+/?") || each.matches("\\.\\.?/?") || each.contains("**")) {
         set.wrong(
             "only",

@@ -8,6 +8,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.SetStatus;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.Withheld;
 import io.ssyncd.node.Warning;
 import java.io.FileNotFoundException;
 import java.io.IOException;
@@ -142,7 +143,7 @@ final class StandInSets implements FileSets {
   }
 
   @Override
-  public SortedMap<String, Integer> withheld() {
+  public SortedMap<String, List<Withheld>> withheld() {
     return new TreeMap<>();
   }
 

@@ -156,6 +156,7 @@ class FilesSectionTest {
             + " \"a/a/../a\": say it from path on",
         "sets { x { path = /etc, only = [hosts] } } | files.sets.x.path is a directory of the"
             + " system",
+        "sets { x { path = /srv/x, only = [a b] } } | files.sets.x.only has \"a b\" as one pattern",
         "sets { x { path = /srv/x, only = [] } } | files.sets.x.only is empty",
         "sets { x { path = /srv/x, only = a.cfg } } | files.sets.x.only has type STRING",
         "sets { x { path = /srv/x, only = [a/b] } } | files.sets.x.only has \"a/b\": give a name",

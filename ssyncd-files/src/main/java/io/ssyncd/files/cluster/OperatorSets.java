@@ -23,7 +23,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.ToIntFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** What operators ask of the sets of this host. */
@@ -156,21 +156,21 @@ abstract class OperatorSets implements FileSets {
 
   @Override
   public SortedMap<String, Integer> displaced() {
-    return countBySet(set -> set.state().displaced().count());
+    return bySet(set -> set.state().displaced().count());
   }
 
   @Override
-  public SortedMap<String, Integer> withheld() {
-    return countBySet(set -> set.tree().withheld().size());
+  public SortedMap<String, List<Withheld>> withheld() {
+    return bySet(set -> set.tree().withheld());
   }
 
-  private SortedMap<String, Integer> countBySet(ToIntFunction<LocalSet> count) {
-    SortedMap<String, Integer> counts = new TreeMap<>();
+  private <T> SortedMap<String, T> bySet(Function<LocalSet, T> value) {
+    SortedMap<String, T> values = new TreeMap<>();
     HostSets now = host();
     if (now != null) {
-      now.all().forEach((name, set) -> counts.put(name, count.applyAsInt(set)));
+      now.all().forEach((name, set) -> values.put(name, value.apply(set)));
     }
-    return counts;
+    return values;
   }
 
   private CompletableFuture<SetVersion> byHand(

@@ -78,8 +78,8 @@ class MergingTest {
     begin(true);
     cluster.host("b").withheld = List.of(new Withheld("shop.key", Withheld.Cause.ACL));
     assertThat(texts("b", "files-withheld")).singleElement().asString().contains("shop.key");
-    assertThat(cluster.sets("b").withheld()).isEqualTo(Map.of(SET, 1));
-    assertThat(cluster.sets("a").withheld()).isEqualTo(Map.of(SET, 0));
+    assertThat(cluster.sets("b").withheld().get(SET)).hasSize(1);
+    assertThat(cluster.sets("a").withheld().get(SET)).isEmpty();
   }
 
   @Test

@@ -36,6 +36,9 @@ class FilesWithheldTest {
         sets.edit(author, "main", "out");
         sets.cluster.awaitThat("the edit arrives", () -> sets.text(other, "main").equals("out"));
         sets.cluster.awaitThat("the log is reported", () -> author.warns("files-withheld"));
+        Command.Result diff = author.ctl("files", "diff", SetCluster.SET);
+        assertThat(diff.exit()).isEqualTo(65);
+        assertThat(diff.out()).contains("log is still being written");
         Command.Result write = sets.write(author);
         assertThat(write.exit()).isEqualTo(TRY_AGAIN);
         assertThat(write.out()).contains("is live, but without", "log is still being written");
