@@ -1,14 +1,26 @@
 package io.ssyncd.files;
 
 /**
- * A user's content that left the live directory, and the copy that preserves it.
+ * A user's content that left the live directory, and the copy that preserves it; or an undone
+ * change that has no content.
  *
  * @param path where the content was, relative to the set's directory
- * @param copy where it is now, relative to the set's directory
+ * @param copy where it is now, relative to the set's directory; empty for an undone change
  * @param base the version that the directory held before; 0 for none
  * @param version the version that took the content's place
+ * @param undone the {@link UndoneChanges#state} that a user had given the path; empty for a copy
  */
-public record Displaced(String path, String copy, Cause cause, long base, long version) {
+public record Displaced(
+    String path, String copy, Cause cause, long base, long version, String undone) {
+  /** Creates the record of a copy. */
+  public Displaced(String path, String copy, Cause cause, long base, long version) {
+    this(path, copy, cause, base, version, "");
+  }
+
+  public boolean hasCopy() {
+    return undone.isEmpty();
+  }
+
   /** Why a switch replaces local content. The names are stored on disk. */
   public enum Cause {
     CONFLICT("version %d changed the same path"),
@@ -20,6 +32,7 @@ public record Displaced(String path, String copy, Cause cause, long base, long v
     CHECK_FAILED("the local edits did not pass the check together with version %d"),
     RELOAD_FAILED("the service could not reload version %d together with the local edits"),
     INTERRUPTED("it was found when an interrupted switch to version %d was completed"),
+    EDITED_HERE("version %d made that change while this member had a conflicting edit"),
     BEING_WRITTEN("it was being written when version %d replaced it");
 
     private final String format;

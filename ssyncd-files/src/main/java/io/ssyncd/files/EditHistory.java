@@ -2,8 +2,10 @@ package io.ssyncd.files;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * The contents that each edited path has had on this member since its base version. If an incoming
@@ -17,9 +19,12 @@ public final class EditHistory {
   static final int MAX_STEPS = 16;
 
   private final Map<String, List<TreeEntry>> steps = new HashMap<>();
+  private final Set<String> deleted = new HashSet<>();
 
   /** Records the directory's present entries. Paths that are not edited are forgotten. */
   public void observe(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
+    deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
+    base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
     steps.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
     steps.forEach((path, seen) -> forgetUpTo(base, path, seen));
     for (TreeEntry entry : local.values()) {
@@ -44,6 +49,11 @@ public final class EditHistory {
         return;
       }
     }
+  }
+
+  /** Returns whether a path of the base has been missing here. */
+  public boolean wasDeleted(String path) {
+    return deleted.contains(path);
   }
 
   /** Returns whether the entry's path has had the entry's content. */

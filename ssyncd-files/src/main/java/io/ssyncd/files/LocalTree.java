@@ -114,6 +114,14 @@ public interface LocalTree extends AutoCloseable {
   boolean switchTo(long version, Manifest next, Displaced.Cause cause, boolean preserveBase)
       throws IOException;
 
+  /**
+   * Adds the changes of a rolled-back version to {@link #displaced}, from the stored contents. It
+   * skips those that the directory still has, or that are listed already.
+   *
+   * @param before the version that {@code rolledBack} changed
+   */
+  void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException;
+
   /** Merges a staged version into the live directory. */
   default boolean switchTo(long version, Manifest next) throws IOException {
     return switchTo(version, next, Displaced.Cause.CONFLICT, false);
@@ -129,7 +137,10 @@ public interface LocalTree extends AutoCloseable {
   /** Notes the contents of edits that have not settled yet, for {@link EditHistory}. */
   void observe() throws IOException, RefusedException;
 
-  /** Returns the preserved copies that are neither in a version nor dismissed, the oldest first. */
+  /**
+   * Returns the copies and undone changes that are neither in a version nor dismissed, the oldest
+   * first.
+   */
   List<Displaced> displaced() throws IOException;
 
   /**

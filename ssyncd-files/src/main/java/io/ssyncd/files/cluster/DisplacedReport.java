@@ -1,6 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Displaced;
+import io.ssyncd.files.UndoneChanges;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -36,16 +37,7 @@ record DisplacedReport(int count, List<String> newest) {
     List<String> lines = new ArrayList<>();
     int bytes = 0;
     for (int at = copies.size() - 1; at >= 0 && lines.size() < MAX_NAMED; at--) {
-      Displaced each = copies.get(at);
-      String line =
-          printable(
-              each.path()
-                  + " left the live directory because "
-                  + each.reason()
-                  + ". The copy is "
-                  + root
-                  + "/"
-                  + each.copy());
+      String line = printable(describe(root, copies.get(at)));
       bytes += line.getBytes(StandardCharsets.UTF_8).length;
       if (bytes > MAX_BYTES && !lines.isEmpty()) {
         break;
@@ -53,6 +45,23 @@ record DisplacedReport(int count, List<String> newest) {
       lines.add(line);
     }
     return new DisplacedReport(copies.size(), lines);
+  }
+
+  private static String describe(Path root, Displaced each) {
+    if (each.hasCopy()) {
+      return each.path()
+          + " left the live directory because "
+          + each.reason()
+          + ". The copy is "
+          + root
+          + "/"
+          + each.copy();
+    }
+    String change =
+        each.undone().equals(UndoneChanges.DELETED)
+            ? "the deletion of " + each.path()
+            : "the change of " + each.path() + " to " + each.undone();
+    return change + " was undone because " + each.reason() + ". Repeat it if it is still wanted";
   }
 
   private static String printable(String text) {

@@ -68,8 +68,10 @@ final class LocalSet implements AutoCloseable {
     this.tree = tree;
     this.shared = shared;
     Proposals proposals = new Proposals(shared.self());
-    this.steps = new MemberSteps(tree, memory, shared, proposals, this::tell);
-    this.publishing = new Publishing(tree, shared, proposals, agreement::objection, this::execute);
+    OwnVersions ownVersions = new OwnVersions(tree, memory, shared);
+    this.steps = new MemberSteps(tree, memory, shared, proposals, ownVersions, this::tell);
+    this.publishing =
+        new Publishing(tree, shared, proposals, ownVersions, agreement::objection, this::execute);
     this.edits = new Edits(tree, shared, publishing);
     this.copies = new DisplacedCopies(tree, shared);
     this.setup = Setup.of(tree.set());

@@ -34,6 +34,7 @@ final class MemberSteps {
   private final Shared shared;
   private final Contents contents;
   private final Proposals proposals;
+  private final OwnVersions ownVersions;
   private final WayBack wayBack;
   private final Preparation preparation;
   private final VersionSwitch versionSwitch;
@@ -53,17 +54,24 @@ final class MemberSteps {
   private volatile long turn;
 
   /** Runs {@code tell} before what may take long, so that others know of it. */
-  MemberSteps(LocalTree tree, SetMemory memory, Shared shared, Proposals proposals, Runnable tell) {
+  MemberSteps(
+      LocalTree tree,
+      SetMemory memory,
+      Shared shared,
+      Proposals proposals,
+      OwnVersions ownVersions,
+      Runnable tell) {
     this.name = tree.set().name();
     this.tree = tree;
     this.memory = memory;
     this.shared = shared;
     this.contents = shared.contents();
     this.proposals = proposals;
+    this.ownVersions = ownVersions;
     this.wayBack = new WayBack(tree, contents, shared.tuning().retryRefused());
     this.preparation =
         new Preparation(tree, shared, proposals, tell, refusal -> reloaded = refusal);
-    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals);
+    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals, ownVersions);
     this.tell = tell;
     this.reloaded = Progress.ready(memory.reloaded());
   }
@@ -118,6 +126,7 @@ final class MemberSteps {
         bring(wanted);
       }
       preparation.discardUnless(number);
+      ownVersions.settle();
       SetVersion own = shared.table().of(name).of(memory.unproven());
       if (own != null && own.state() == State.PROVEN) {
         memory.unproven(0);

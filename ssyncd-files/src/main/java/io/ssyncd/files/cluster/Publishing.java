@@ -29,6 +29,7 @@ final class Publishing {
   private final String name;
   private final Shared shared;
   private final Proposals proposals;
+  private final OwnVersions ownVersions;
   private final Executor onSet;
   private final Supplier<String> objection;
   private final Map<CompletableFuture<SetVersion>, Awaited> awaited = new HashMap<>();
@@ -56,12 +57,14 @@ final class Publishing {
       LocalTree tree,
       Shared shared,
       Proposals proposals,
+      OwnVersions ownVersions,
       Supplier<String> objection,
       Executor onSet) {
     this.tree = tree;
     this.name = tree.set().name();
     this.shared = shared;
     this.proposals = proposals;
+    this.ownVersions = ownVersions;
     this.onSet = onSet;
     this.objection = objection;
   }
@@ -113,6 +116,7 @@ final class Publishing {
           && (live || held.digest().equals(ManifestCodec.digest(tree.read())))) {
         done.complete(current);
       } else {
+        ownVersions.proposing(now.newest(), manifest, live);
         proposals.add(now.newest(), manifest, live);
         propose(now, manifest, note, dryRun, again, done);
       }
@@ -147,6 +151,7 @@ final class Publishing {
                     .bring(name, old.manifest(), named.contents(), old.author(), left -> {});
                 return named;
               });
+      ownVersions.proposing(now.newest(), old.manifest(), false);
       proposals.add(now.newest(), old.manifest(), false);
       propose(now, old.manifest(), "version " + old.number() + " again", false, again, done);
     } catch (RefusedException e) {

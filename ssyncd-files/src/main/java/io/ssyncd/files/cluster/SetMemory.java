@@ -11,7 +11,9 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.Set;
@@ -30,6 +32,7 @@ final class SetMemory {
   private static final String RELOADED = "reloaded";
   private static final String AGREED = "agreed.";
   private static final String UNPROVEN = "unproven";
+  private static final String PROPOSALS = "proposals";
   private static final String MANIFEST = "manifest.";
 
   private final Path file;
@@ -88,6 +91,37 @@ final class SetMemory {
         .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
     next.setProperty(MANIFEST + to, manifest.toString());
     write(next);
+  }
+
+  /** Returns the proposals that {@link OwnVersions} tracks, the oldest first. */
+  List<OwnVersions.Proposal> proposals() {
+    String[] words = lines.getProperty(PROPOSALS, "").split(" ", -1);
+    List<OwnVersions.Proposal> all = new ArrayList<>();
+    try {
+      for (int at = 0; at + 2 < words.length; at += 3) {
+        Hash manifest = new Hash(Bytes.of(HexFormat.of().parseHex(words[at + 2])));
+        all.add(
+            new OwnVersions.Proposal(
+                Long.parseLong(words[at]), Long.parseLong(words[at + 1]), manifest));
+      }
+    } catch (IllegalArgumentException e) {
+      log.warn("{} has a damaged list of proposals, which is ignored.", file, e);
+      lines.remove(PROPOSALS);
+      return List.of();
+    }
+    return all;
+  }
+
+  void proposals(List<OwnVersions.Proposal> all) throws IOException {
+    if (!all.equals(proposals())) {
+      Properties next = copy();
+      next.setProperty(
+          PROPOSALS,
+          all.stream()
+              .map(each -> each.after() + " " + each.held() + " " + each.manifest())
+              .collect(Collectors.joining(" ")));
+      write(next);
+    }
   }
 
   /** Returns the members that last reported this selection: see {@link Agreement}. */

@@ -28,6 +28,7 @@ final class VersionSwitch {
   private final Shared shared;
   private final Contents contents;
   private final Proposals proposals;
+  private final OwnVersions ownVersions;
 
   /** Held during a switch, so that no interrupt leaves the directory between two versions. */
   private final Lock switching = new ReentrantLock();
@@ -35,13 +36,19 @@ final class VersionSwitch {
   /** The live version if this member made it with {@code --from} or a restore; otherwise 0. */
   private long imported;
 
-  VersionSwitch(LocalTree tree, SetMemory memory, Shared shared, Proposals proposals) {
+  VersionSwitch(
+      LocalTree tree,
+      SetMemory memory,
+      Shared shared,
+      Proposals proposals,
+      OwnVersions ownVersions) {
     this.name = tree.set().name();
     this.tree = tree;
     this.memory = memory;
     this.shared = shared;
     this.contents = shared.contents();
     this.proposals = proposals;
+    this.ownVersions = ownVersions;
   }
 
   /** Switches to a prepared version. {@link #interrupt} waits until this returns. */
@@ -73,23 +80,42 @@ final class VersionSwitch {
     }
     long base = tree.resume();
     Versions versions = shared.table().of(name);
+    SetVersion own = ownVersions.madeFrom(versions, base);
+    // Reverts may look like unedited files if the proposal cannot serve as the base: the cluster
+    // has forgotten it, or the directory has no version and may be on another disk.
+    boolean inDoubt = base == 0 ? own != null : ownVersions.mayBeForgotten(versions, base);
+    if (base == 0) {
+      own = null;
+    }
+    if (own != null && own.number() < next.number()) {
+      // This member missed its own version. Edits made since the proposal are based on it.
+      Manifest proposed = shared.fetch().manifest(name, own.manifest(), "").manifest();
+      memory.switching(base, own.number(), own.manifest());
+      tree.acknowledge(own.number(), proposed);
+      base = own.number();
+    }
+    boolean made = proposals.made(versions, next) || (own != null && own.number() == next.number());
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
         holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.of(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
-            && !proposals.made(versions, next)
+            && !made
             && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
     if (duplicate && !preserveBase) {
       memory.unproven(next.number()); // A crash during the switch must not lose this.
     }
     memory.switching(base, next.number(), next.manifest());
     boolean aside = false;
-    if (cause.merges() && proposals.made(versions, next)) {
+    if (cause.merges() && made) {
       tree.acknowledge(next.number(), manifest);
     } else {
       Cause actual = preserveBase && cause.merges() ? Cause.ROLLED_BACK : cause;
-      aside = tree.switchTo(next.number(), manifest, actual, preserveBase);
+      aside = tree.switchTo(next.number(), manifest, actual, preserveBase || inDoubt);
+      Hash forgotten = preserveBase && versions.of(base) == null ? memory.manifest(base) : null;
+      if (forgotten != null && contents.blobs().has(forgotten)) {
+        tree.preserveRolledBack(base, contents.load(forgotten).manifest(), manifest);
+      }
     }
     if (next.number() != base) {
       imported = proposals.broughtIn(versions, next) ? next.number() : 0;

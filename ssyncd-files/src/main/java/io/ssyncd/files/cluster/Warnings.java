@@ -63,7 +63,9 @@ final class Warnings {
   private static List<Warning> displaced(String set, String member, DisplacedReport report) {
     List<String> lines = new ArrayList<>(report.newest());
     if (report.count() > lines.size()) {
-      lines.add((report.count() - lines.size()) + " older copies are also below .ssyncd/aside");
+      lines.add(
+          (report.count() - lines.size())
+              + " older edits were also displaced. Their copies are below .ssyncd/aside");
     }
     return lines.stream()
         .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))

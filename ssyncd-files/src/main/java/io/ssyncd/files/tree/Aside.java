@@ -6,6 +6,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.DirectoryStream;
@@ -14,6 +15,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -35,6 +37,8 @@ final class Aside {
 
   /** The same limit for their size. */
   static final long MAX_BYTES = 10 * TreeRules.MOST_BYTES;
+
+  private static final int MAX_NAME_BYTES = 255;
 
   private static final Logger log = LoggerFactory.getLogger(Aside.class);
 
@@ -73,6 +77,43 @@ final class Aside {
     Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
   }
 
+  /**
+   * Records changes that have no copy, by {@link UndoneChanges#find}. {@link #sync} must follow.
+   */
+  void reportUndone(Map<String, String> states, Cause cause, long base, long version)
+      throws IOException {
+    for (Map.Entry<String, String> each : states.entrySet()) {
+      records.add(new Displaced(each.getKey(), "", cause, base, version, each.getValue()));
+    }
+  }
+
+  /** Returns the {@link UndoneChanges#state} of a path on disk. */
+  static String stateOf(Path file) throws IOException {
+    if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+      return UndoneChanges.DELETED;
+    }
+    PosixFileAttributes is =
+        Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+    return UndoneChanges.state(
+        is.isSymbolicLink(),
+        Stat.of(file).permissions(),
+        is.owner().getName(),
+        is.group().getName());
+  }
+
+  /** Returns the paths of a version whose content is in a reported copy. */
+  Set<String> preservedOf(Map<String, TreeEntry> version) throws IOException {
+    Set<String> paths = new HashSet<>();
+    for (Displaced each : records.all()) {
+      TreeEntry entry = version.get(each.path());
+      Path copy = root.resolve(each.copy());
+      if (entry != null && isCopy(copy) && hasContent(copy, entry)) {
+        paths.add(each.path());
+      }
+    }
+    return paths;
+  }
+
   /** Makes the copies and their records durable. */
   void sync() throws IOException {
     records.sync();
@@ -84,9 +125,9 @@ final class Aside {
     String[] names = path.split("/", -1);
     for (int level = 0; level < names.length - 1; level++) {
       to = to.resolve(names[level]);
-      while (!Files.isDirectory(to, LinkOption.NOFOLLOW_LINKS)) {
+      for (int taken = 1; !Files.isDirectory(to, LinkOption.NOFOLLOW_LINKS); ) {
         if (Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
-          to = to.resolveSibling(to.getFileName() + "~");
+          to = to.resolveSibling(numbered(names[level], taken++));
         } else {
           Files.createDirectory(to);
         }
@@ -94,10 +135,22 @@ final class Aside {
     }
     to = to.resolve(names[names.length - 1]);
     long inode = Stat.of(file).inode();
-    while (Files.exists(to, LinkOption.NOFOLLOW_LINKS) && Stat.of(to).inode() != inode) {
-      to = to.resolveSibling(to.getFileName() + "~");
+    for (int taken = 1;
+        Files.exists(to, LinkOption.NOFOLLOW_LINKS) && Stat.of(to).inode() != inode;
+        taken++) {
+      to = to.resolveSibling(numbered(names[names.length - 1], taken));
     }
     return to;
+  }
+
+  /** Returns NAME~, NAME~2 and so on. A name that would become too long loses its end. */
+  private static String numbered(String name, int number) {
+    String suffix = number == 1 ? "~" : "~" + number;
+    String stem = name;
+    while ((stem + suffix).getBytes(FileNames.CHARSET).length > MAX_NAME_BYTES) {
+      stem = stem.substring(0, stem.offsetByCodePoints(stem.length(), -1));
+    }
+    return stem + suffix;
   }
 
   /** Returns the undismissed copies, the oldest first. */
@@ -114,9 +167,20 @@ final class Aside {
   boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
     Map<String, TreeEntry> entries = proven.byPath();
     List<Displaced> redundant = new ArrayList<>();
+    List<Displaced> redone = new ArrayList<>();
     boolean complete = true;
     for (Displaced each : records.all()) {
       TreeEntry entry = entries.get(each.path());
+      if (!each.hasCopy()
+          && version >= each.base()
+          && each.undone().equals(UndoneChanges.state(entry))) {
+        // A local edit that is not published yet would undo the change again.
+        if (each.undone().equals(stateOf(root.resolve(each.path())))) {
+          redone.add(each);
+        } else {
+          complete = false;
+        }
+      }
       Path copy = root.resolve(each.copy());
       if (entry == null || version < each.base() || !isCopy(copy)) {
         continue;
@@ -127,6 +191,7 @@ final class Aside {
         redundant.add(each);
       }
     }
+    records.remove(redone);
     records.remove(redundant);
     for (Displaced each : redundant) {
       log.info("{} is in version {}, so its copy is deleted.", each.path(), version);
@@ -140,7 +205,7 @@ final class Aside {
         && Files.exists(copy, LinkOption.NOFOLLOW_LINKS);
   }
 
-  private static boolean hasContent(Path copy, TreeEntry entry) throws IOException {
+  static boolean hasContent(Path copy, TreeEntry entry) throws IOException {
     Stat stat = Stat.of(copy);
     return switch (entry.type()) {
       case FILE ->
@@ -168,7 +233,10 @@ final class Aside {
   void checkRoom() throws IOException, RefusedException {
     List<Displaced> copies = records.all();
     long bytes =
-        copies.stream().mapToLong(each -> root.resolve(each.copy()).toFile().length()).sum();
+        copies.stream()
+            .filter(Displaced::hasCopy)
+            .mapToLong(each -> root.resolve(each.copy()).toFile().length())
+            .sum();
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
       throw new RefusedException(
           RefusedException.Reason.BOUND,

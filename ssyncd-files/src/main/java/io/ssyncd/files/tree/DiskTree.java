@@ -29,6 +29,7 @@ import org.slf4j.LoggerFactory;
  * journal   the same of one that is on its way; whoever opens the tree next brings it to its end
  * plan      how that switch treats local edits
  * VERSION/  a version that is staged
+ * outgoing  the file that a switch has just replaced; outgoing.path names its path
  * aside/    edits that came into no version
  * displaced the copies in aside/ that are still reported
  * </pre>
@@ -285,6 +286,12 @@ public final class DiskTree implements LocalTree {
   }
 
   @Override
+  public void preserveRolledBack(long version, Manifest rolledBack, Manifest before)
+      throws IOException {
+    switching.preserveRolledBack(version, rolledBack, before);
+  }
+
+  @Override
   public long resume() throws IOException {
     if (marks.areBetween()) {
       found = null;
@@ -321,6 +328,7 @@ public final class DiskTree implements LocalTree {
       Found passed = null;
       for (int checks = 0; ; checks++) {
         Found now = find(false);
+        now.tolerateStickyBits();
         Snapshot snapshot = snapshots.now(now, marks.live());
         if (!programs.haveCheck()
             || !hasEdits(Manifest.of(now.entries.values()))

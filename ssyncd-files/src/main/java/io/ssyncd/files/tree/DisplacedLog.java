@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * while the daemon runs, the list survives in memory. Not thread-safe.
  *
  * <pre>
- * n i32, each: path | copy | cause | base i64 | version i64
+ * n i32, each: path | copy | cause | base i64 | version i64 | undone
  * </pre>
  */
 final class DisplacedLog {
@@ -50,17 +50,23 @@ final class DisplacedLog {
     return List.copyOf(byCopy.values());
   }
 
-  /** Adds a record unless its copy has one. It is durable after {@link #sync}. */
+  /**
+   * Adds a record unless its copy or its undone change has one. It is durable after {@link #sync}.
+   */
   void add(Displaced record) throws IOException {
     refresh();
-    dirty |= byCopy.putIfAbsent(record.copy(), record) == null;
+    dirty |= byCopy.putIfAbsent(key(record), record) == null;
+  }
+
+  private static String key(Displaced record) {
+    return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undone();
   }
 
   /** Removes records durably. They stay if that fails. */
   void remove(Collection<Displaced> records) throws IOException {
     refresh();
     Map<String, Displaced> rest = new LinkedHashMap<>(byCopy);
-    records.forEach(record -> rest.remove(record.copy()));
+    records.forEach(record -> rest.remove(key(record)));
     if (rest.size() < byCopy.size()) {
       write(rest.values());
       byCopy.keySet().retainAll(rest.keySet());
@@ -85,6 +91,7 @@ final class DisplacedLog {
         out.writeUTF(record.cause().name());
         out.writeLong(record.base());
         out.writeLong(record.version());
+        out.writeUTF(record.undone());
       }
     }
     Path next = file.resolveSibling("displaced.new");
@@ -121,8 +128,9 @@ final class DisplacedLog {
                 in.readUTF(),
                 Displaced.Cause.valueOf(in.readUTF()),
                 in.readLong(),
-                in.readLong());
-        byCopy.putIfAbsent(record.copy(), record);
+                in.readLong(),
+                in.readUTF());
+        byCopy.putIfAbsent(key(record), record);
       }
     } catch (IOException | IllegalArgumentException e) {
       log.warn(

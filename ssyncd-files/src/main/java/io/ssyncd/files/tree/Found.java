@@ -46,6 +46,7 @@ final class Found {
   private final long startedMs = System.currentTimeMillis();
   private @Nullable RefusedException objection;
   private @Nullable RefusedException obstacle;
+  private @Nullable RefusedException stickyBit;
   private @Nullable Manifest manifest;
   private int files;
   private int directories;
@@ -103,6 +104,21 @@ final class Found {
     }
   }
 
+  /** As {@link #object}, for a directory whose sticky bit other members would lack. */
+  void objectToStickyBit(RefusedException why) {
+    if (stickyBit == null) {
+      stickyBit = why;
+    }
+  }
+
+  /**
+   * For a reading that is only checked, not published. A sticky bit hides nothing from the check,
+   * and displacing the edits would not remove it.
+   */
+  void tolerateStickyBits() {
+    stickyBit = null;
+  }
+
   /** Remembers why no version can take its place either. */
   void obstruct(RefusedException why) {
     object(why);
@@ -131,6 +147,9 @@ final class Found {
   void checkPublishable() throws RefusedException {
     if (objection != null) {
       throw objection;
+    }
+    if (stickyBit != null) {
+      throw stickyBit;
     }
   }
 

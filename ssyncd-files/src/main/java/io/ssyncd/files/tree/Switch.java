@@ -6,9 +6,9 @@ import io.ssyncd.files.Merge;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,8 +27,6 @@ import org.jspecify.annotations.Nullable;
  * asks only what is there and what should be. Used once, by one thread.
  */
 final class Switch {
-  private static final String OUTGOING = TreeRules.OWN + "/" + OpenTree.OUTGOING;
-
   private final Path root;
   private final Found live;
   private final Map<String, TreeEntry> wanted;
@@ -40,11 +38,11 @@ final class Switch {
   private final long version;
   private final StagedTree staged;
   private final Aside aside;
+  private final Outgoing outgoing;
   private final OpenTree tree;
   private final OpenTree own;
   private final Set<String> abandoned = new TreeSet<>();
   private final Set<String> brought = new HashSet<>();
-  private final List<String> undone = new ArrayList<>();
 
   /** Directories that gain permissions. They do so last, once the files they hid are gone. */
   private final List<TreeEntry> toOpen = new ArrayList<>();
@@ -75,6 +73,7 @@ final class Switch {
       Trees trees,
       StagedTree staged,
       Aside aside,
+      Outgoing outgoing,
       OpenTree tree,
       OpenTree own) {
     this.root = root;
@@ -88,6 +87,7 @@ final class Switch {
     this.version = plan.version();
     this.staged = staged;
     this.aside = aside;
+    this.outgoing = outgoing;
     this.tree = tree;
     this.own = own;
   }
@@ -98,8 +98,7 @@ final class Switch {
     there.addAll(live.entries.keySet());
     there.addAll(live.strange);
     there.addAll(live.abandoned);
-    StagedTree.deleteAll(root.resolve(OUTGOING));
-    Files.deleteIfExists(root.resolve(OUTGOING));
+    outgoing.recover(List.of(base, incoming, unfinished, wanted));
     preserveKnownEdits(there);
     for (String path : List.copyOf(there)) {
       if (isInTheWay(path)) {
@@ -109,8 +108,9 @@ final class Switch {
     }
     for (TreeEntry entry : wanted.values()) {
       if (brought.contains(entry.path())) {
-        noteIfUndone(entry, null);
-      } else if (entry.type() == Type.DIRECTORY) {
+        continue;
+      }
+      if (entry.type() == Type.DIRECTORY) {
         placeDirectory(entry);
       } else {
         place(entry);
@@ -155,20 +155,7 @@ final class Switch {
 
   /** Whether something was edited here and is in no version. */
   boolean putAside() {
-    return putAside;
-  }
-
-  /** What was deleted here alone, or given another mode or owner, and is as it was again. */
-  List<String> undone() {
-    return undone;
-  }
-
-  /** Notes it if an entry was here, by the version before, and was not since. */
-  private void noteIfUndone(TreeEntry entry, @Nullable TreeEntry found) {
-    boolean kept = found == null || Merge.sameContent(found, entry);
-    if (kept && entry.matches(base.get(entry.path()))) {
-      undone.add(entry.path());
-    }
+    return putAside || outgoing.preserved();
   }
 
   /** Whether a directory is where a file should be, or the other way round, here or above. */
@@ -190,8 +177,9 @@ final class Switch {
     }
     if (is.kind() != Stat.DIRECTORY) {
       keepEdits(path, is);
+      outgoing.expect(path);
       tree.remove(path, own);
-      discardOutgoing(path, is);
+      outgoing.discard(path, is, live.stats.get(path));
     } else if (live.strange.contains(path)) {
       moveAside(path);
     } else {
@@ -215,10 +203,8 @@ final class Switch {
 
   private void placeDirectory(TreeEntry entry) throws IOException {
     if (stat(entry.path()) == null) {
-      noteIfUndone(entry, null);
       bringDirectory(entry);
     } else if (!entry.matches(live.entries.get(entry.path()))) {
-      noteIfUndone(entry, live.entries.get(entry.path()));
       if ((entry.mode() & ~Stat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
       } else {
@@ -260,7 +246,6 @@ final class Switch {
       tree.setFileAccess(entry);
       return;
     }
-    noteIfUndone(entry, found);
     Stat is = stat(path);
     String source = version + "/" + path;
     // It is not staged if it was edited here since, or if it keeps a local owner or mode.
@@ -271,40 +256,13 @@ final class Switch {
     }
     if (is != null) {
       keepEdits(path, is);
-    }
-    tree.replace(own, source, path);
-    discardOutgoing(path, is);
-  }
-
-  /**
-   * Deletes the file that has just left the tree, unless a user wrote it after the last look.
-   *
-   * @param seen the file at that look; null if there was none
-   */
-  private void discardOutgoing(String path, @Nullable Stat seen) throws IOException {
-    Stat is = stat(OUTGOING);
-    if (is == null) {
-      return;
-    }
-    Path file = root.resolve(OUTGOING);
-    if (is.kind() == Stat.DIRECTORY) {
-      aside.move(file, path, Cause.BEING_WRITTEN, baseVersion, version);
-      putAside = true;
-      return;
-    }
-    // A writer is looked for first, because one that closes the file has changed its time by then.
-    boolean open = is.kind() == Stat.FILE && NativeFiles.isBeingWritten(file);
-    is = Stat.of(file);
-    if (open
-        || seen == null
-        || is.inode() != seen.inode()
-        || is.size() != seen.size()
-        || is.modifiedNanos() != seen.modifiedNanos()) {
-      aside.keep(file, path, Cause.BEING_WRITTEN, baseVersion, version);
+    } else if (found != null && found.type() == entry.type()) { // It was deleted after the scan.
+      aside.reportUndone(Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
       aside.sync();
-      putAside = true;
     }
-    Files.delete(file);
+    outgoing.expect(path);
+    tree.replace(own, source, path);
+    outgoing.discard(path, is, seen);
   }
 
   /** Puts aside what is in no version that is known, also if it came a moment ago or is to come. */

@@ -8,6 +8,7 @@ import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.files.UndoneChanges;
 import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -16,6 +17,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,8 +26,6 @@ import org.slf4j.LoggerFactory;
 /** Has a version take the live tree's place, and remembers that, whatever comes between. */
 final class Switching {
   private static final Logger log = LoggerFactory.getLogger(Switching.class);
-
-  private static final int MOST_NAMED = 20;
 
   private static final FileAttribute<?> OWNERS_ALONE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
@@ -152,10 +153,12 @@ final class Switching {
             : selected;
     Switch.Trees trees = new Switch.Trees(held, unfinished, selected, merged);
     StagedTree staged = new StagedTree(own, next.version(), blobs, steps);
+    Outgoing outgoing = new Outgoing(set.path(), aside, steps, held.version(), next.version());
+    reportUndone(plan, trees, live);
     Switch way;
     try (OpenTree tree = new OpenTree(set.path(), steps);
         OpenTree home = new OpenTree(own, steps)) {
-      way = new Switch(set.path(), live, plan, trees, staged, aside, tree, home);
+      way = new Switch(set.path(), live, plan, trees, staged, aside, outgoing, tree, home);
       way.run();
     }
     NativeFiles.sync(own);
@@ -164,14 +167,76 @@ final class Switching {
     Files.deleteIfExists(planFile);
     staged.delete();
     aside.prune(set.keep());
-    if (!way.undone().isEmpty()) {
-      log.warn(
-          "{}: version {} undoes what was deleted here, or given another owner or mode: {}",
-          set.name(),
-          next.version(),
-          way.undone().subList(0, Math.min(MOST_NAMED, way.undone().size())));
-    }
     return way.putAside();
+  }
+
+  /** Records the deletions, owners and modes that a switch will undo, before it changes a file. */
+  private void reportUndone(SwitchPlan plan, Switch.Trees trees, Found live) throws IOException {
+    long held = trees.base().version();
+    // The author of a first version has had its files, although the directory holds no version.
+    boolean authored = held == 0 && plan.preserveBase();
+    Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
+    Map<String, TreeEntry> merged = trees.merged().byPath();
+    Map<String, TreeEntry> unfinished = trees.unfinished().byPath();
+    Map<String, String> local = UndoneChanges.find(base, live.entries, merged);
+    local.keySet().removeIf(path -> Snapshot.isAtOrBelow(live.strange, path));
+    if (!unfinished.isEmpty()) {
+      local
+          .entrySet()
+          .removeIf(
+              each -> each.getValue().equals(UndoneChanges.state(unfinished.get(each.getKey()))));
+    }
+    if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
+      // These commands are how an operator asks for deleted files.
+      local.values().removeIf(UndoneChanges.DELETED::equals);
+    }
+    Cause cause = plan.cause().merges() ? Cause.CONFLICT : plan.cause();
+    aside.reportUndone(local, cause, held, plan.version());
+    if (plan.version() > held) {
+      Map<String, String> remote = UndoneChanges.find(base, trees.incoming().byPath(), merged);
+      // A path that was deleted here too, and then created again, is a later step of one change.
+      remote.keySet().removeIf(history::wasDeleted);
+      aside.reportUndone(remote, Cause.EDITED_HERE, held, plan.version());
+    }
+    aside.sync();
+  }
+
+  /** See {@link io.ssyncd.files.LocalTree#preserveRolledBack}. */
+  void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
+    Mark held = marks.live();
+    Map<String, TreeEntry> live = read(held).entries;
+    Map<String, TreeEntry> base = reader.selected(before).byPath();
+    Map<String, TreeEntry> edited = reader.selected(rolledBack).byPath();
+    makeOwn();
+    aside.reportUndone(
+        UndoneChanges.find(base, edited, live), Cause.ROLLED_BACK, version, held.version());
+    Set<String> preserved = aside.preservedOf(edited);
+    StagedTree staged = new StagedTree(own, version, blobs, steps);
+    Path made = own.resolve(StagedTree.MADE);
+    try {
+      for (TreeEntry entry : edited.values()) {
+        String path = entry.path();
+        if (entry.type() != TreeEntry.Type.DIRECTORY
+            && !Merge.sameContent(entry, base.get(path))
+            && !Merge.sameContent(entry, live.get(path))
+            && !preserved.contains(path)) {
+          if (entry.type() == TreeEntry.Type.FILE
+              && !blobs.has(Objects.requireNonNull(entry.hash()))) {
+            log.warn(
+                "{}: {} of version {} cannot be preserved, because its stored content is gone.",
+                set.name(),
+                path,
+                version);
+            continue;
+          }
+          staged.make(entry);
+          aside.keep(made, path, Cause.ROLLED_BACK, version, held.version());
+          Files.delete(made);
+        }
+      }
+    } finally {
+      aside.sync();
+    }
   }
 
   /** Times become those of the other members, which know milliseconds. */

@@ -190,7 +190,8 @@ final class TreeReader {
       return;
     }
     if (stat.needsStickyBit()) {
-      found.object(unsafe(path, "has the sticky bit, which other members would lack: exclude it"));
+      found.objectToStickyBit(
+          unsafe(path, "has the sticky bit, which other members would lack: exclude it"));
     }
     TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
     boolean hasAcl = Acls.has(file);

@@ -57,6 +57,22 @@ class DisplacedReportTest {
   }
 
   @Test
+  void anUndoneChangeIsNamedWithoutACopy() {
+    Displaced.Cause cause = Displaced.Cause.ROLLED_BACK;
+    List<Displaced> undone =
+        List.of(
+            new Displaced("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
+            new Displaced("old", "", cause, 8, 7, "deleted"));
+    assertThat(DisplacedReport.of(ROOT, undone).newest())
+        .satisfiesExactly(
+            line -> assertThat(line).startsWith("the deletion of old was undone because"),
+            line ->
+                assertThat(line)
+                    .startsWith("the change of key to mode 0600 and owner root:root was undone"))
+        .noneMatch(line -> line.contains("copy"));
+  }
+
+  @Test
   void controlCharactersDoNotReachTheTerminal() {
     assertThat(report("a\u001b[2J", 1).newest())
         .singleElement()

@@ -104,7 +104,10 @@ final class FakeHost {
     return texts;
   }
 
-  /** Its next process dies in the midst of an operation: stage, switch, reload or collect. */
+  /**
+   * Its next process dies in the midst of an operation: stage, switch, acknowledge, reload or
+   * collect.
+   */
   synchronized void dieAt(@Nullable String operation) {
     dies = operation;
   }
@@ -404,6 +407,29 @@ final class FakeHost {
     }
 
     @Override
+    public void preserveRolledBack(long number, Manifest rolledBack, Manifest before) {
+      synchronized (FakeHost.this) {
+        alive();
+        for (TreeEntry entry : rolledBack.entries()) {
+          String path = entry.path();
+          byte[] bytes = blobs.get(entry.hash());
+          String text = bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
+          if (text != null
+              && !before.entries().contains(entry)
+              && !text.equals(live.get(path))
+              && displaced.entrySet().stream()
+                  .noneMatch(
+                      copy -> copy.getKey().path().equals(path) && copy.getValue().equals(text))) {
+            String copy = "aside/" + aside.size() + "/" + path;
+            displaced.put(
+                new Displaced(path, copy, Displaced.Cause.ROLLED_BACK, number, version), text);
+            aside.add(Map.of(path, text));
+          }
+        }
+      }
+    }
+
+    @Override
     public long resume() {
       return live();
     }
@@ -452,7 +478,7 @@ final class FakeHost {
     @Override
     public void acknowledge(long number, Manifest ours) {
       synchronized (FakeHost.this) {
-        alive();
+        step("acknowledge");
         version = number;
         held = ours;
       }

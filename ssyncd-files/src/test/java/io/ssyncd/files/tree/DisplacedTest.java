@@ -53,7 +53,12 @@ class DisplacedTest {
   private List<String> copies() throws IOException {
     List<String> all = new ArrayList<>();
     for (Displaced each : two.tree().displaced()) {
-      all.add(each.path() + " " + each.cause() + " " + two.read(each.copy()));
+      all.add(
+          each.path()
+              + " "
+              + each.cause()
+              + " "
+              + (each.hasCopy() ? two.read(each.copy()) : each.undone()));
     }
     return all;
   }
@@ -221,7 +226,8 @@ class DisplacedTest {
 
     two.open(Steps.UNHEARD).scan(true);
     assertThat(two.names()).containsExactly("a", "b", "c", "d");
-    assertThat(copies()).containsExactly("c EMPTIED foreign");
+    assertThat(copies())
+        .containsExactly("a EMPTIED deleted", "b EMPTIED deleted", "c EMPTIED foreign");
   }
 
   @Test

@@ -123,7 +123,7 @@ class SwitchCrashTest {
       assertThat(tree.displaced())
           .as(where)
           .extracting(Displaced::path)
-          .containsExactlyInAnyOrder("a", "dir/mine");
+          .containsExactlyInAnyOrder("a", "dir/mine", "gone");
       assertThat(two.aside(8, "a")).as(where).isEqualTo("edited");
       assertThat(two.aside(8, "dir/mine")).as(where).isEqualTo("new");
       assertThat(two.etc.resolve(".ssyncd/journal")).as(where).doesNotExist();

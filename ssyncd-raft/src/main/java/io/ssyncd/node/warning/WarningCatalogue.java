@@ -827,9 +827,11 @@ public enum WarningCatalogue {
       "Copy back what you still want, then run ssyncdctl files dismiss SET.",
       "A user's content was [replaced or rolled back](files.md#displaced-edits), and is in no"
           + " version. Every member reports the member, the file, the reason and the path of the"
-          + " copy. The warning affects neither leadership nor the VIP.",
+          + " copy. An undone deletion or change of owner or mode is reported too, and has no copy."
+          + " The warning affects neither leadership nor the VIP.",
       "Review the copy on the member that the message names. The warning ends when a version has"
-          + " that content at that path, or with `ssyncdctl files dismiss SET` on any member."),
+          + " that content or change at that path, or with `ssyncdctl files dismiss SET` on any"
+          + " member."),
   FILES_ASIDE(
       Topic.FILES,
       Severity.NOTICE,

@@ -1,0 +1,75 @@
+package io.ssyncd.files;
+
+import io.ssyncd.files.TreeEntry.Type;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** Finds undone deletions and changes of owner or mode. They have no content to preserve. */
+public final class UndoneChanges {
+  /** The state of a path that does not exist. */
+  public static final String DELETED = "deleted";
+
+  private static final int OWNER_BITS = 0700;
+
+  private UndoneChanges() {}
+
+  /**
+   * Returns the changes from {@code base} to {@code edited} that {@code result} lacks, as the
+   * {@link #state} that each path had in {@code edited}.
+   */
+  public static SortedMap<String, String> find(
+      Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
+    SortedMap<String, String> undone = new TreeMap<>();
+    for (TreeEntry now : result.values()) {
+      TreeEntry before = base.get(now.path());
+      TreeEntry wanted = edited.get(now.path());
+      if (wanted == null
+          ? before != null && before.type() == now.type()
+          : losesAccessChange(before, wanted, now)) {
+        undone.put(now.path(), state(wanted));
+      }
+    }
+    // A deleted file that returns implies its directories.
+    for (Map.Entry<String, String> each : Map.copyOf(undone).entrySet()) {
+      undone.remove(TreeRules.parent(each.getKey()), DELETED);
+    }
+    return undone;
+  }
+
+  private static boolean losesAccessChange(
+      @Nullable TreeEntry before, TreeEntry wanted, TreeEntry now) {
+    if (wanted.type() != now.type()) {
+      return false;
+    }
+    int lostBits = wanted.mode() ^ now.mode();
+    boolean lostOwner = !wanted.owner().equals(now.owner());
+    boolean lostGroup = !wanted.group().equals(now.group());
+    if (before == null || before.type() != wanted.type()) {
+      // Different content is preserved with its mode. A merge narrows a new path's mode by design.
+      return Merge.sameContent(wanted, now)
+          && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
+    }
+    return (lostBits & (before.mode() ^ wanted.mode())) != 0
+        || (lostOwner && !wanted.owner().equals(before.owner()))
+        || (lostGroup && !wanted.group().equals(before.group()));
+  }
+
+  /** Returns {@link #DELETED}, or the mode and owner. The text is stored, compared and shown. */
+  public static String state(@Nullable TreeEntry entry) {
+    return entry == null
+        ? DELETED
+        : state(entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
+  }
+
+  /** As {@link #state(TreeEntry)}, for a path that exists. */
+  public static String state(boolean link, int mode, String owner, String group) {
+    return (link ? "" : String.format(Locale.ROOT, "mode %04o and ", mode))
+        + "owner "
+        + owner
+        + ":"
+        + group;
+  }
+}

@@ -1,0 +1,259 @@
+package io.ssyncd.files.tree;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.files.Displaced;
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.TreeRules;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** No switch undoes a user's change without a report. Both hosts begin at version 7. */
+class UndoneTest {
+  @TempDir Path dir;
+  private TestHost one;
+  private TestHost two;
+  private Manifest first;
+
+  @BeforeEach
+  void begin() throws Exception {
+    one = new TestHost(dir.resolve("one"));
+    two = new TestHost(dir.resolve("two"));
+    one.write("a", "1").write("b", "1").write("c", "1").write("d/x", "1");
+    chmod(one, "a", 0644);
+    chmod(one, "d", 0777);
+    first = one.collect();
+    two.take(7, first, one);
+  }
+
+  @AfterEach
+  void end() {
+    one.close();
+    two.close();
+  }
+
+  private static void chmod(TestHost host, String path, int mode) throws IOException {
+    Files.setAttribute(host.etc.resolve(path), "unix:mode", mode);
+  }
+
+  private static void assumeRoot() {
+    assumeTrue("root".equals(System.getProperty("user.name")), "this needs root");
+  }
+
+  /** Returns the reports as "path cause", followed by the content or the undone state. */
+  private List<String> reports() throws IOException {
+    List<String> all = new ArrayList<>();
+    for (Displaced each : two.tree().displaced()) {
+      String what = each.hasCopy() ? two.read(each.copy()) : each.undone().split(" and ", -1)[0];
+      all.add(each.path() + " " + each.cause() + " " + what);
+    }
+    return all;
+  }
+
+  private void rollBack(long version, Manifest edited) throws Exception {
+    two.tree().stage(7, first);
+    two.tree().switchTo(7, first, Cause.ROLLED_BACK, true);
+    two.tree().preserveRolledBack(version, edited, first);
+  }
+
+  @Test
+  void aRolledBackModeAndDeletionAreReportedUntilAVersionHasThem() throws Exception {
+    chmod(two, "a", 0600);
+    StagedTree.deleteAll(two.etc.resolve("d"));
+    Manifest edited = two.collect();
+    two.tree().acknowledge(8, edited);
+    rollBack(8, edited);
+    two.open(Steps.UNHEARD).releaseCopiesIn(9, first);
+    assertThat(reports()).containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
+
+    two.take(10, edited, two);
+    assertThat(two.tree().releaseCopiesIn(10, edited)).isTrue();
+    assertThat(reports()).isEmpty();
+  }
+
+  @Test
+  void displacedModesOwnersAndDeletionsAreReportedUntilTheyAreDismissed() throws Exception {
+    assumeRoot();
+    chmod(two, "a", 0600);
+    Files.delete(two.etc.resolve("b"));
+    Files.setAttribute(two.etc.resolve("c"), "unix:uid", 54321);
+    two.tree().switchTo(7, first, Cause.CHECK_FAILED, false);
+    assertThat(reports()).hasSize(3).contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
+    assertThat(two.tree().displaced()).anyMatch(each -> each.undone().contains("owner 54321:"));
+    two.tree().dismiss();
+    assertThat(two.open(Steps.UNHEARD).displaced()).isEmpty();
+  }
+
+  @Test
+  void aDeletionThatLosesAgainstAnEditIsReportedOnEitherSide() throws Exception {
+    Files.delete(one.write("a", "theirs").etc.resolve("b"));
+    Files.delete(two.write("b", "mine").etc.resolve("a"));
+    Manifest next = one.collect();
+    two.take(8, next, one);
+    two.tree().releaseCopiesIn(8, next);
+    assertThat(reports()).containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
+  }
+
+  @Test
+  void aModeThatLosesAgainstAnotherIsReported() throws Exception {
+    chmod(one, "a", 0640);
+    chmod(two, "a", 0755);
+    two.take(8, one.collect(), one);
+    assertThat(reports()).containsExactly("a CONFLICT mode 0755");
+  }
+
+  @Test
+  void aPlaybookThatDeletesAndRecreatesAFileIsNoConflict() throws Exception {
+    Files.delete(one.etc.resolve("a"));
+    Files.delete(two.etc.resolve("a"));
+    two.tree().read();
+    two.write("a", "again").take(8, one.collect(), one);
+    assertThat(two.read("a")).isEqualTo("again");
+    assertThat(reports()).isEmpty();
+  }
+
+  @Test
+  void deletedFilesThatAnOperatorAsksForAreNotReported() throws Exception {
+    Files.delete(two.etc.resolve("a"));
+    two.tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+    assertThat(reports()).isEmpty();
+  }
+
+  @Test
+  void aDeletionAfterTheProposalOfAFirstVersionIsReported() throws Exception {
+    Files.delete(one.etc.resolve("a"));
+    one.open(Steps.UNHEARD).switchTo(7, first, Cause.CONFLICT, true);
+    assertThat(one.tree().displaced()).extracting(Displaced::path).containsExactly("a");
+  }
+
+  @Test
+  void theAuthorPreservesRolledBackContentThatItHasReplacedSince() throws Exception {
+    Manifest edited = two.write("a", "shared").write("b", "kept").collect();
+    two.tree().acknowledge(8, edited);
+    two.write("a", "later");
+    rollBack(8, edited);
+    two.tree().preserveRolledBack(8, edited, first);
+    assertThat(reports())
+        .containsExactlyInAnyOrder(
+            "a CONFLICT later", "a ROLLED_BACK shared", "b ROLLED_BACK kept");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"rename,a,late", "delete,b,late", "rename,a,"})
+  void aLastMomentWriteSurvivesACrash(String step, String path, String text) throws Exception {
+    Files.delete(one.etc.resolve("b"));
+    Manifest next = one.write("a", "2").collect();
+    two.open(
+        what -> {
+          if (what.equals("discard " + path)) {
+            throw new IllegalStateException("crash");
+          }
+          try {
+            if (text != null && what.equals(step + " " + path)) {
+              two.write(path, text);
+            }
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        });
+    assertThatThrownBy(() -> two.take(8, next, one)).hasMessage("crash");
+    assertThat(two.open(Steps.UNHEARD).resume()).isEqualTo(8);
+    assertThat(reports())
+        .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
+  }
+
+  @Test
+  void aLastMomentChangeOfModeIsReported() throws Exception {
+    two.open(
+        what -> {
+          try {
+            if (what.equals("rename a")) {
+              chmod(two, "a", 0600);
+            }
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        });
+    two.take(8, one.write("a", "2").collect(), one);
+    assertThat(reports()).containsExactly("a BEING_WRITTEN mode 0600");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {253, 255})
+  void copiesOfALongNameStayWithinTheLimit(int length) throws Exception {
+    String name = "n".repeat(length);
+    List<String> expected = new ArrayList<>();
+    for (int round = 0; round < 4; round++) {
+      two.write(name, "edit " + round).tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+      expected.add(name + " LAST_KNOWN edit " + round);
+    }
+    assertThat(reports()).isEqualTo(expected);
+  }
+
+  private void configureCheckAndReload() {
+    assumeRoot();
+    two.check.add("/bin/true");
+    two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
+    two.open(Steps.UNHEARD);
+  }
+
+  @Test
+  void aStickyBitPreventsPublicationButNoReload() throws Exception {
+    configureCheckAndReload();
+    chmod(two, "d", 01777);
+    two.write("b", "pending").take(8, one.write("a", "2").collect(), one);
+    two.tree().reload();
+    assertThat(dir.resolve("reloaded")).exists();
+    assertThatThrownBy(two::collect)
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining("sticky");
+  }
+
+  /** The reload must succeed at once, or after the edits are displaced. */
+  @ParameterizedTest
+  @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
+  void whatNoVersionCanHoldDoesNotFailTheReload(String kind) throws Exception {
+    configureCheckAndReload();
+    Path odd = two.etc.resolve("odd");
+    switch (kind) {
+      case "link" -> two.link("odd", "/outside");
+      case "large" -> {
+        try (RandomAccessFile file = new RandomAccessFile(odd.toFile(), "rw")) {
+          file.setLength(TreeRules.MOST_FILE_BYTES + 1);
+        }
+      }
+      case "device" ->
+          assumeTrue(
+              new ProcessBuilder("mknod", odd.toString(), "c", "1", "3").start().waitFor() == 0);
+      case "owner" -> Files.setAttribute(two.etc.resolve("b"), "unix:uid", 54321);
+      default -> two.write("odd/".repeat(TreeRules.MOST_LEVELS + 1) + "x", "1");
+    }
+    Manifest next = one.write("a", "2").collect();
+    two.take(8, next, one);
+    if (!kind.equals("owner")) {
+      assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+      two.tree().stage(8, next);
+      two.tree().switchTo(8, next, Cause.CHECK_FAILED, false);
+      assertThat(two.tree().displaced()).singleElement().matches(Displaced::hasCopy);
+    }
+    two.tree().reload();
+    assertThat(dir.resolve("reloaded")).exists();
+  }
+}
