@@ -350,7 +350,7 @@ final class LocalSet implements AutoCloseable {
     String text = steps.behind().isEmpty() ? unreadable : steps.behind();
     List<Withheld> withheld = tree.withheld();
     if (text.isEmpty() && edits.problem().isEmpty() && !withheld.isEmpty()) {
-      text = "not replicated: " + Withheld.describe(withheld);
+      text = MemberState.WITHHELD + Withheld.describe(withheld);
     }
     return new MemberState(
         tree.live(),

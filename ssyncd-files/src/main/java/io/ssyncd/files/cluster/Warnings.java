@@ -120,9 +120,9 @@ final class Warnings {
               " holds the current version, and its service could not read it: "
                   + state.reloaded().why());
         }
-      } else if (current != null && !state.text().isEmpty()) {
+      } else if (current != null && state.isBlocked()) {
         addBehind(member, " does not hold the current version: " + state.text());
-      } else if (state.live() != 0 && !state.text().isEmpty()) {
+      } else if (state.live() != 0 && state.isBlocked()) {
         addBehind(member, ": " + state.text());
       }
     }

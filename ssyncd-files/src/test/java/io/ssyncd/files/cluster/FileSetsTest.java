@@ -69,6 +69,7 @@ class FileSetsTest {
     for (String member : List.of("a", "b")) {
       LocalSet local = cluster.sets(member).started().all().get(SET);
       awaitThat(member + " reports its files", () -> !local.state().text().isEmpty());
+      assertThat(local.state().isBlocked()).as("grounds for files-behind").isFalse();
       assertThat(SetReadiness.judge(local, local.state(), next).reason())
           .isEqualTo("version " + next + " is being applied");
     }
