@@ -15,12 +15,14 @@ import java.util.regex.Pattern;
  * <p>If the set has {@code only} patterns, every other name at the top of the tree is left alone.
  */
 final class Excludes {
+  private static final String VIM_PROBE = "4913";
+
   private static final Pattern TEMPORARY =
       Pattern.compile(
           String.join(
               "|",
               "\\..*\\.sw[a-z]", // vim, nano
-              "4913", // vim tries with it whether it may write
+              VIM_PROBE, // vim tries with it whether it may write
               ".+~", // vim, emacs, nano
               "#.*#", // emacs
               "\\.#.*", // emacs's lock, a link that leads nowhere
@@ -59,8 +61,17 @@ final class Excludes {
   /** Whether an entry is left alone whose directory is not. */
   boolean has(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
+    return isTemporary(name) || isConfigured(path, name);
+  }
+
+  /** Returns whether an entry is left alone only because it is named like vim's test file. */
+  boolean isVimProbe(String path) {
+    return (path.equals(VIM_PROBE) || path.endsWith("/" + VIM_PROBE))
+        && !isConfigured(path, VIM_PROBE);
+  }
+
+  private boolean isConfigured(String path, String name) {
     return !isSelected(path)
-        || isTemporary(name)
         || names.stream().anyMatch(each -> each.matcher(name).matches())
         || paths.stream().anyMatch(each -> each.matcher(path).matches());
   }

@@ -114,6 +114,10 @@ final class TreeReader {
       }
       if (excludes.has(path)) {
         boolean unused = named && found.left.add(path);
+        if (excludes.isVimProbe(path) && hasContent(file)) {
+          // Publishing it is no option, because members of release 1.0.0 ignore this name.
+          found.addMisnamed(path, Cause.RESERVED);
+        }
       } else if (!named) {
         found.addMisnamed(above + FileNames.escaped(file), FileNames.notText(Cause.NAME));
       } else if (FileNames.hasControlCharacter(path)) {
@@ -121,6 +125,16 @@ final class TreeReader {
       } else {
         readSafely(in, file, path, found);
       }
+    }
+  }
+
+  /** Returns false for an empty regular file, and for one that no longer exists. */
+  private static boolean hasContent(Path file) throws IOException {
+    try {
+      Stat stat = Stat.of(file);
+      return stat.kind() != Stat.FILE || stat.size() > 0;
+    } catch (NoSuchFileException e) {
+      return false;
     }
   }
 

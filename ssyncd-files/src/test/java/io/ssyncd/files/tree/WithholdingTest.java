@@ -257,6 +257,19 @@ class WithholdingTest {
   }
 
   @Test
+  void reportsContentThatIsNamedLikeVimsTestFile() throws Exception {
+    shell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
+
+    Manifest next = tree.scan(false);
+
+    assertThat(next.byPath().keySet()).contains("ids").noneMatch(path -> path.contains("4913"));
+    assertThat(tree.withheld())
+        .containsExactlyInAnyOrder(
+            new Withheld("4913", Cause.RESERVED), new Withheld("ids/4913", Cause.RESERVED));
+    assertThat(new Excludes(List.of("4913")).isVimProbe("ids/4913")).isFalse();
+  }
+
+  @Test
   void anUnusualNameSurvivesTheDeletionOfItsDirectory() throws Exception {
     shell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
     StagedTree.deleteAll(other.etc.resolve("run"));
