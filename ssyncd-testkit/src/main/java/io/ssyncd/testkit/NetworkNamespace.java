@@ -17,13 +17,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A network namespace of a test's own, with its own firewall and xt_recent tables, held by a
- * process that sleeps. Needs root, and the programs ip and iptables-legacy. The tables can be read
- * and written from any namespace through the holder's folder in /proc.
+ * process that reads a pipe from this JVM, and so ends with it. Needs root, and the programs ip and
+ * iptables-legacy. The tables can be read and written from any namespace through the holder's
+ * folder in /proc.
  */
 public final class NetworkNamespace implements AutoCloseable {
-  /** A holder that nobody closed ends by itself. */
-  private static final String LIFETIME_SECONDS = "900";
-
   private static final Logger log = LoggerFactory.getLogger(NetworkNamespace.class);
   private static final AtomicInteger NUMBERS = new AtomicInteger();
 
@@ -41,9 +39,7 @@ public final class NetworkNamespace implements AutoCloseable {
     execute(List.of("ip", "netns", "add", name));
     try {
       Process holder =
-          new ProcessBuilder("ip", "netns", "exec", name, "sleep", LIFETIME_SECONDS)
-              .redirectErrorStream(true)
-              .start();
+          new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace made = new NetworkNamespace(name, holder);
       made.awaitHolder();
       made.run("ip", "link", "set", "lo", "up");
@@ -219,7 +215,7 @@ public final class NetworkNamespace implements AutoCloseable {
     execute(List.of("ip", "netns", "del", name));
   }
 
-  /** Until ip has entered the namespace and become the sleeper. */
+  /** Until ip has entered the namespace and become the holder. */
   private void awaitHolder() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
@@ -236,7 +232,7 @@ public final class NetworkNamespace implements AutoCloseable {
   private boolean isInside(Path ours) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ours)
-        && Files.readString(process.resolve("comm")).startsWith("sleep");
+        && Files.readString(process.resolve("comm")).startsWith("cat");
   }
 
   private static String execute(List<String> command) throws IOException, InterruptedException {
