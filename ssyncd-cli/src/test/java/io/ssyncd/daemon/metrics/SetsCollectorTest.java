@@ -11,9 +11,11 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.SetStatus;
 import io.ssyncd.files.SetStatus.MemberTree;
 import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.Withheld;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -56,7 +58,11 @@ class SetsCollectorTest {
                   case "status" -> List.of(status());
                   case "counters" -> new TreeMap<>(counters);
                   case "displaced" -> new TreeMap<>(Map.of("web", 2));
-                  case "withheld" -> new TreeMap<>(Map.of("web", 5));
+                  case "withheld" ->
+                      new TreeMap<>(
+                          Map.of(
+                              "web",
+                              Collections.nCopies(5, new Withheld("log", Withheld.Cause.OPEN))));
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }

@@ -339,7 +339,8 @@ final class LocalSet implements AutoCloseable {
         steps.reloaded(),
         setup,
         Step.cut(unreadable),
-        copies.report());
+        copies.report(),
+        "");
   }
 
   private void tell() {
@@ -362,7 +363,8 @@ final class LocalSet implements AutoCloseable {
         steps.reloaded(),
         setup,
         Step.cut(text.isEmpty() ? edits.problem() : text),
-        copies.report());
+        copies.report(),
+        Step.cut(Withheld.describe(withheld)));
   }
 
   /** Has its thread end, after a switch that was begun. */

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
  *           | prepared progress | reloaded progress | setup | text
- *           then, for each set in the same order: displaced
+ *           then, for each set in the same order: displaced | withheld
  * digest, read: 0 u8, or 1 u8 and hash[32]
  * progress: version i64 | state u8 | done i32 | why
  * </pre>
@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * @param setup what its configuration says of the set
  * @param text what keeps it from being as the cluster is; empty for nothing
  * @param displaced its preserved copies that are neither in a version nor dismissed
+ * @param withheld the files that it leaves out of its versions, in words; empty if there are none
  */
 record MemberState(
     long live,
@@ -46,7 +47,8 @@ record MemberState(
     Progress reloaded,
     Setup setup,
     String text,
-    DisplacedReport displaced) {
+    DisplacedReport displaced,
+    String withheld) {
 
   /** How {@link #text} begins for unpublished edits, also in release 1.0.0. */
   static final String UNPUBLISHED = "edits of this host are not published";
@@ -62,9 +64,9 @@ record MemberState(
     return !text.isEmpty() && !text.startsWith(UNPUBLISHED) && !text.startsWith(WITHHELD);
   }
 
-  private MemberState with(DisplacedReport report) {
+  private MemberState with(DisplacedReport report, String withheldFiles) {
     return new MemberState(
-        live, whole, digest, read, readMs, prepared, reloaded, setup, text, report);
+        live, whole, digest, read, readMs, prepared, reloaded, setup, text, report, withheldFiles);
   }
 
   static byte[] encode(SortedMap<String, MemberState> sets) {
@@ -77,6 +79,7 @@ record MemberState(
       }
       for (MemberState each : sets.values()) {
         each.displaced.write(out);
+        out.writeUTF(each.withheld);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e); // memory does not fail, and text was cut
@@ -92,7 +95,7 @@ record MemberState(
     }
     if (in.available() > 0) {
       for (SortedMap.Entry<String, MemberState> each : sets.entrySet()) {
-        each.setValue(each.getValue().with(DisplacedReport.read(in)));
+        each.setValue(each.getValue().with(DisplacedReport.read(in), in.readUTF()));
       }
     }
     return sets;
@@ -121,7 +124,8 @@ record MemberState(
         Progress.read(in),
         Setup.read(in),
         in.readUTF(),
-        DisplacedReport.NONE);
+        DisplacedReport.NONE,
+        "");
   }
 
   private static void writeHash(DataOutputStream out, @Nullable Hash hash) throws IOException {

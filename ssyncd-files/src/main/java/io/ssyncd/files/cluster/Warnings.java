@@ -48,6 +48,16 @@ final class Warnings {
       if (state != null) {
         started |= state.live() != 0;
         all.addAll(displaced(set, member.name(), state.displaced()));
+        if (!member.self() && member.reachable() && !state.withheld().isEmpty()) {
+          String text =
+              "some files of "
+                  + member.name()
+                  + " are not replicated: "
+                  + state.withheld().replaceAll("\\p{Cc}", "?");
+          all.add(
+              WarningField.MEMBER.addTo(
+                  warning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
+        }
       }
     }
     if (!started) {

@@ -31,7 +31,8 @@ class DisplacedReportTest {
     for (int set = 0; set < sets; set++) {
       states.put(
           "set" + set,
-          new MemberState(8, true, null, null, 0, Progress.NONE, Progress.NONE, setup, "", report));
+          new MemberState(
+              8, true, null, null, 0, Progress.NONE, Progress.NONE, setup, "", report, ""));
     }
     return states;
   }

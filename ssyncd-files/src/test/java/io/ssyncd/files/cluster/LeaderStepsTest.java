@@ -51,7 +51,8 @@ class LeaderStepsTest {
         reloaded,
         new Setup(List.of(), ""),
         "",
-        DisplacedReport.NONE);
+        DisplacedReport.NONE,
+        "");
   }
 
   private void prepared(String member, Progress.State state, String why) {

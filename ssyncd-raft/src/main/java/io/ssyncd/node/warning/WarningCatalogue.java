@@ -805,7 +805,7 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Some files of a set are not replicated",
       "Fix each file as the message says, or exclude it on all members.",
-      "The message names files that this host [leaves out of its"
+      "The message names files that a member [leaves out of its"
           + " versions](files.md#withheld-files): they keep changing, stay open for writing, have"
           + " an ACL, or have a name that is not UTF-8 or has a control character. The rest of the"
           + " set is replicated.",

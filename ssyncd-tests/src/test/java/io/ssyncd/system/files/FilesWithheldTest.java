@@ -36,6 +36,7 @@ class FilesWithheldTest {
         sets.edit(author, "main", "out");
         sets.cluster.awaitThat("the edit arrives", () -> sets.text(other, "main").equals("out"));
         sets.cluster.awaitThat("the log is reported", () -> author.warns("files-withheld"));
+        sets.cluster.awaitThat("the others report it", () -> other.warns("files-withheld"));
         Command.Result diff = author.ctl("files", "diff", SetCluster.SET);
         assertThat(diff.exit()).isEqualTo(65);
         assertThat(diff.out()).contains("log is still being written");
