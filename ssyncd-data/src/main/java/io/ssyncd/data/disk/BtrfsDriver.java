@@ -176,7 +176,7 @@ final class BtrfsDriver implements DataDriver {
               + (Files.exists(live)
                   ? " is no subvolume. Rename it, run btrfs subvolume create, and move the data in"
                   : " does not exist on this member. Start the set on the member that has the data,"
-                        + " or run btrfs subvolume create"));
+                      + " or run btrfs subvolume create"));
     }
     capture = null;
     aside.keep(down, epoch);

@@ -41,7 +41,7 @@ class DisplacedReportTest {
   void aResponseOfTheFirstReleaseEndsBeforeTheReports() throws Exception {
     SortedMap<String, MemberState> none = states(1, DisplacedReport.NONE);
     byte[] empty = MemberState.encode(none);
-    byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1);
+    byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
     assertThat(MemberState.decode(released)).isEqualTo(none);
     assertThat(MemberState.encode(states(1, report("a", 1)))).startsWith(released);
   }
