@@ -203,7 +203,9 @@ final class Switch {
 
   private void placeDirectory(TreeEntry entry) throws IOException {
     if (stat(entry.path()) == null) {
-      bringDirectory(entry);
+      if (!wasCompleteAtScan(entry)) { // Otherwise its deletion is an edit that stays.
+        bringDirectory(entry);
+      }
     } else if (!entry.matches(live.entries.get(entry.path()))) {
       if ((entry.mode() & ~Stat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
@@ -212,6 +214,15 @@ final class Switch {
         toOpen.add(entry);
       }
     }
+  }
+
+  /** Returns whether the scan found a directory and all below it as they are wanted. */
+  private boolean wasCompleteAtScan(TreeEntry directory) {
+    String prefix = directory.path() + "/";
+    return directory.matches(live.entries.get(directory.path()))
+        && wanted.values().stream()
+            .filter(each -> each.path().startsWith(prefix))
+            .allMatch(each -> each.matches(live.entries.get(each.path())));
   }
 
   /** A new one comes with what is staged in it, by one rename. */

@@ -180,6 +180,24 @@ class UndoneTest {
   }
 
   @Test
+  void aDirectoryThatIsDeletedDuringASwitchStaysDeleted() throws Exception {
+    Manifest next = one.write("a", "2").collect();
+    two.open(
+        what -> {
+          if (what.equals("rename a")) {
+            assertThat(two.etc.resolve("d/x").toFile().delete()).isTrue();
+            assertThat(two.etc.resolve("d").toFile().delete()).isTrue();
+          }
+        });
+
+    two.take(8, next, one);
+
+    assertThat(two.read("a")).isEqualTo("2");
+    assertThat(two.etc.resolve("d")).doesNotExist();
+    assertThat(reports()).isEmpty();
+  }
+
+  @Test
   void aLastMomentChangeOfModeIsReported() throws Exception {
     two.open(
         what -> {
