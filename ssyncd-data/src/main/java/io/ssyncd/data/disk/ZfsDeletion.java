@@ -95,7 +95,7 @@ final class ZfsDeletion {
     }
     Mark last = ours.get(ours.size() - 1);
     try {
-      pool.intentLogs.replay(part);
+      pool.intentLogs.replayCopy(part);
       return differs(part, last)
           ? List.of(part.name() + " has changed since " + last.name())
           : List.of();

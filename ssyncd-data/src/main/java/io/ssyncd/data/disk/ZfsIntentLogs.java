@@ -36,6 +36,17 @@ final class ZfsIntentLogs {
   /** Replays a dataset's log unless this process has done so before. */
   void replayOnce(ZfsPart part) throws IOException {
     if (!replayed.contains(part.guid())) {
+      replayCopy(part);
+    }
+  }
+
+  /**
+   * Replays the log of a part of the copy. The first mount of an encrypted dataset after a receive
+   * modifies it, even if it is read-only, because OpenZFS then computes its user accounting. Such a
+   * dataset is skipped: it has a log only if an operator mounted it or release 1.0.0 shelved it.
+   */
+  void replayCopy(ZfsPart part) throws IOException {
+    if (!part.isEncrypted()) {
       replay(part);
     }
   }
