@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,15 +76,23 @@ final class KernelUsers {
       log.trace("This host has no NFS server", e);
       return List.of();
     }
-    String own = Mounts.resolved(directory.toString()) + "/";
+    List<String> own = spellings(directory.toString());
     Set<String> exports = new LinkedHashSet<>();
     for (String line : text.lines().filter(each -> each.startsWith("/")).toList()) {
       String export = Mounts.unescape(line.split("\\s", -1)[0]);
-      String root = Mounts.resolved(export).replaceFirst("/*$", "/");
-      if (own.startsWith(root) || root.startsWith(own)) {
-        exports.add(export);
+      for (String root : spellings(export)) {
+        if (own.stream().anyMatch(each -> each.startsWith(root) || root.startsWith(each))) {
+          exports.add(export);
+        }
       }
     }
     return List.copyOf(exports);
+  }
+
+  /** Returns a directory as it was written and with its links resolved, each with a final slash. */
+  private static List<String> spellings(String directory) throws IOException {
+    return Stream.of(directory, Mounts.resolved(directory))
+        .map(each -> each.endsWith("/") ? each : each + "/")
+        .toList();
   }
 }
