@@ -22,6 +22,8 @@ class OverflowTest {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.startAll();
       cluster.lead("a");
+      // A long garbage collection pause would make the leader hand over.
+      cluster.log.refuseTransfers(true);
       ScriptedEndpoint pound = cluster.f1("a");
       cluster.log.hold("a");
       for (int i = 0; i < sessions; i++) {
