@@ -189,6 +189,10 @@ final class SettingTexts {
         "data.sets.NAME.copies",
         "Where copies and generations lie: a dataset of the same pool, or a directory of the same"
             + " mount. It is made if it is missing; sets may share it.");
+    add(
+        "data.sets.NAME.unreplicated",
+        "Mount points and nested subvolumes that need no copy, relative to the set. Any other one"
+            + " raises data-nested.");
   }
 
   private static void rest() {
