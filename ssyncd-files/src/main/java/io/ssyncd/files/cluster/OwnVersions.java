@@ -94,7 +94,7 @@ final class OwnVersions {
     }
     if (version.state() == State.BACK && live != version.number()) {
       SetVersion repair = madeFrom(versions, version.number());
-      if (repair != null) { // There was no way back, so nothing was undone.
+      if (repair != null) { // No roll-back was possible, so nothing was undone.
         return repair.state() == State.PROVEN;
       }
       SetVersion before = versions.of(version.base());

@@ -427,8 +427,7 @@ class FileSetsTest {
     Function<String, List<ClusterService>> with = cluster.nodes.services;
     cluster.nodes.services = name -> name.equals("w") ? List.of() : with.apply(name);
     cluster.start();
-    awaitThat(
-        "it is said", () -> warnings("a").equals(List.of("files-differ", "files-not-started")));
+    awaitThat("a warns", () -> warnings("a").equals(List.of("files-differ", "files-not-started")));
     cluster.host("a").edit("index", "hello");
     assertThat(cluster.publish("a"))
         .failsWithin(PATIENCE)
