@@ -1,7 +1,6 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DataException;
-import io.ssyncd.data.Generation;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.stream.StreamServer;
 import java.io.DataInput;
@@ -46,10 +45,7 @@ final class Answers implements StreamServer.Answers {
           offer(asker, await(set.offer(member, Codec.optional(in), Codec.optional(in)), to), to);
       case RemoteSet.RELEASE ->
           offer(asker, await(set.release(in.readLong(), Codec.catalogue(in)), to), to);
-      case RemoteSet.SNAPSHOT -> {
-        Generation newest = await(set.snapshot(), to);
-        to.write(Codec.message(out -> Codec.write(out, newest)));
-      }
+      case RemoteSet.SNAPSHOT -> to.write(await(set.snapshot(), to).encode());
       case RemoteSet.SEND ->
           Optional.ofNullable(offers.get(asker))
               .orElseThrow(() -> new IOException("nothing was offered"))

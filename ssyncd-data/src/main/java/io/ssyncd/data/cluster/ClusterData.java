@@ -84,7 +84,7 @@ public final class ClusterData implements ClusterService, Datasets {
 
   @Override
   public Generation snapshot(String set) throws IOException {
-    return sets().snapshot(set);
+    return sets().snapshot(set).newest();
   }
 
   @Override

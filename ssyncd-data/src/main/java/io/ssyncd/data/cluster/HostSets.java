@@ -155,7 +155,7 @@ final class HostSets {
     return loop;
   }
 
-  Generation snapshot(String set) throws IOException {
+  SnapshotResult snapshot(String set) throws IOException {
     SetLoop loop = loop(set);
     cluster.catchUp();
     String live = cluster.started(set).live();
@@ -171,8 +171,16 @@ final class HostSets {
   void prepareHeir(String heir) throws IOException {
     long began = System.nanoTime();
     for (String set : loops.keySet().stream().filter(view::isServing).toList()) {
+      boolean knownIncomplete = view.isIncomplete(set, cluster.started(set));
       try {
-        snapshot(set);
+        // The caller judged the successor by a readiness that did not include a new finding.
+        if (snapshot(set).incomplete() && !knownIncomplete) {
+          throw DataException.refused(
+              "Leadership stays, because dataset "
+                  + set
+                  + " has a new mount or subvolume that is not replicated. See data-nested in"
+                  + " the leader's status.");
+        }
         cluster.catchUp();
       } catch (IOException e) {
         if (DataException.reasonOf(e) == DataException.Reason.REFUSED) {

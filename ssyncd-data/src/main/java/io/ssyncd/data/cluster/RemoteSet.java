@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * question: format u8 | kind u8 | set | ...        answer: format u8 | ...
  * OFFER     holds? | wish?                         generation? | parts, if there is one
  * RELEASE   epoch i64 | catalogue                  the same
- * SNAPSHOT                                         generation
+ * SNAPSHOT                                         generation | incomplete u8 (not from 1.0.0)
  * SEND      path | base | token                    no format: the stream, of the last offer
  * </pre>
  */
@@ -76,8 +76,8 @@ final class RemoteSet implements AutoCloseable {
             }));
   }
 
-  Generation snapshot() throws IOException {
-    return Codec.generation(Codec.fields(client.ask(question(SNAPSHOT, out -> {}))));
+  SnapshotResult snapshot() throws IOException {
+    return SnapshotResult.decode(client.ask(question(SNAPSHOT, out -> {})));
   }
 
   private Optional<Offered> offered(byte[] question) throws IOException {

@@ -208,12 +208,12 @@ final class SetLoop {
         });
   }
 
-  Future<Generation> snapshot() {
+  Future<SnapshotResult> snapshot() {
     return submit(
         () -> {
           Generation taken = lead(requireLead(), true);
           facts = local.disk.facts(); // what it leaves out is warned of at once
-          return taken;
+          return new SnapshotResult(taken, !facts.unreplicated().isEmpty());
         });
   }
 

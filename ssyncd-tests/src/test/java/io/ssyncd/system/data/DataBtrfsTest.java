@@ -27,6 +27,19 @@ class DataBtrfsTest extends DataStories {
   }
 
   @Test
+  void refusesASwitchThatWouldLeaveANewSubvolumeBehind() {
+    Member live = data.awaitServing();
+    data.disk(live).sh("btrfs subvolume create www/nested").ok();
+
+    assertThat(data.other(live).ctl("switch", "master").exit()).isEqualTo(75);
+
+    assertThat(live.warns("data-nested")).isTrue();
+    assertThat(data.awaitServing()).isSameAs(live);
+    data.disk(live).sh("btrfs subvolume delete www/nested").ok();
+    data.awaitNothingLost();
+  }
+
+  @Test
   void aMountBelowTheLiveSetMakesTheStandbysNotReady() {
     Member live = data.awaitServing();
     data.disk(live).sh("mount --mkdir -t tmpfs none www/mounted").ok();
