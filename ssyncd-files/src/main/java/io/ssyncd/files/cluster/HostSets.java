@@ -130,7 +130,7 @@ final class HostSets implements AutoCloseable {
   void changed(String name) {
     LocalSet set = sets.get(name);
     if (set != null) {
-      set.execute(() -> {});
+      set.wake();
     }
   }
 

@@ -16,6 +16,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +44,7 @@ final class LocalSet implements AutoCloseable {
   private final SetMemory memory;
   private final Agreement agreement;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+  private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
 
   private Setup setup;
@@ -85,7 +87,7 @@ final class LocalSet implements AutoCloseable {
     tree.onChange(
         () -> {
           changed = true;
-          execute(() -> {});
+          wake();
         });
     thread.start();
   }
@@ -165,7 +167,17 @@ final class LocalSet implements AutoCloseable {
     tasks.add(task);
   }
 
-  /** The same for operators: false if too many wait already, or another has taken its place. */
+  /**
+   * Schedules a pass of the set's loop. Calls are coalesced, because a burst of file events or
+   * replayed log entries would otherwise fill the queue that {@link #request} limits.
+   */
+  void wake() {
+    if (!wakePending.getAndSet(true)) {
+      execute(() -> wakePending.set(false));
+    }
+  }
+
+  /** Queues an operator's task. Returns false if the queue is full or this set was replaced. */
   boolean request(Runnable task) {
     return !over && tasks.size() < MOST_WAITING && tasks.add(task);
   }
@@ -173,7 +185,7 @@ final class LocalSet implements AutoCloseable {
   /** Has the service read a version that is live and not proven. Never blocks. */
   void reload(long version) {
     if (steps.turn(version)) {
-      execute(() -> {});
+      wake();
     }
   }
 

@@ -93,6 +93,22 @@ class FileSetsTest {
   }
 
   @Test
+  void acceptsOperatorRequestsDuringABurstOfEvents() throws Exception {
+    begin(false, "a", "b", "w");
+    LocalSet local = cluster.sets("b").started().all().get(SET);
+    CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
+    local.execute(burstIsOver::join);
+    for (int event = 0; event < 10_000; event++) {
+      local.wake();
+    }
+
+    CompletableFuture<Integer> dismissed = local.dismiss();
+    burstIsOver.complete(null);
+
+    assertThat(dismissed).succeedsWithin(PATIENCE).isEqualTo(0);
+  }
+
+  @Test
   void aBalancerThatForgotASetIsNotReady() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.hosts.remove("c");
