@@ -1,53 +1,22 @@
 import io.ssyncd.data.DataDriver;
-import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
-import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.Snapshot;
-import io.ssyncd.data.disk.Drivers;
-import java.io.FilterOutputStream;
-import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 
-/**
- * The driver on OpenZFS, in the machine of scripts/openzfs-drill. Two pools stand for two members;
- * in commands $A and $B are their datasets for this case, with the set www and its copies below.
- */
-final class Drill {
-  private static final long MB = 1 << 20;
-  private static final String KEY =
-      " -o encryption=on -o keyformat=raw -o keylocation=file:///root/key ";
-
-  private final String top;
-  private DataDriver a;
-  private final DataDriver b;
-  private Step duringStream = () -> {};
-  private GenerationName last;
-  private long sent;
-
-  private interface Step {
-    void run() throws Exception;
-  }
-
+/** Tests the ZFS driver on OpenZFS. scripts/openzfs-drill runs each method as one case. */
+final class Drill extends TwoPools {
   private Drill(String name) throws Exception {
-    top = name + ProcessHandle.current().pid();
-    String options = name.equals("encrypted") ? KEY : " ";
-    sh("for p in $A $B; do zfs create" + options + "$p; done; zfs create $A/www");
-    a = open("a/" + top);
-    b = open("b/" + top);
+    super(name);
   }
 
-  /** Runs the case that is named. */
+  /** Runs the named case. */
   public static void main(String[] name) throws Exception {
     Drill.class.getDeclaredMethod(name[0]).invoke(new Drill(name[0]));
   }
-
-  // -- cases --
 
   void unchanged() throws Exception {
     sh("echo 1 >/$A/www/f");
@@ -173,6 +142,8 @@ final class Drill {
   }
 
   void encrypted() throws Exception {
+    // handOver reads every file after the last snapshot, which must not count as a change.
+    sh("zfs set atime=off $A/www");
     wayBack();
     is("the copy's key", sh("zfs get -Ho value encryptionroot $B/copies/www"), "b/" + top);
     sh("zfs create $B-plain");
@@ -181,6 +152,7 @@ final class Drill {
     fails(Reason.FAILED, () -> copy(a, b, MB));
     sh("zfs load-key $B");
     pull(a, b, MB);
+    is("set aside", b.facts().aside(), List.of());
   }
 
   void children() throws Exception {
@@ -475,156 +447,5 @@ final class Drill {
     sh("umount /$A/www/cache /$B/www");
     is("obstacles", b.facts().obstacles(), List.of());
     handOver(a, b);
-  }
-
-  // -- steps --
-
-  /**
-   * Replicates a generation, then leaves pool a as a power cut would, with the file {@code logged}
-   * only in an intent log. The pool's file is copied while its transaction group is still open.
-   */
-  private void crashAfterFsync(String directory) throws Exception {
-    // The first fsync creates the log, and waits for a transaction group to do so.
-    sh("echo 1 | dd of=" + directory + "/first conv=fsync; zpool sync a");
-    copy(a, b, MB);
-    sh(
-        """
-        timeout=/sys/module/zfs/parameters/zfs_txg_timeout
-        usual=$(cat $timeout); trap 'echo $usual >$timeout' EXIT
-        echo 600 >$timeout; zpool sync a
-        echo acknowledged | dd of=%s/logged conv=fsync
-        cp --sparse=always /a.img /crashed.img
-        zpool export a; mv /crashed.img /a.img; zpool import -f -d /a.img a
-        """
-            .formatted(directory));
-    a = open("a/" + top);
-    String crashed = directory.substring(1) + "@crashed";
-    String send = "zfs send -i @" + last.snapshot() + " " + crashed;
-    is(
-        "the length of a stream without the log",
-        sh("zfs snapshot " + crashed + "; " + send + " | wc -c; zfs destroy " + crashed),
-        "624");
-  }
-
-  private void writeInto(String dataset) throws Exception {
-    sh("zfs set readonly=off mountpoint=/$B/look " + dataset + "; zfs mount " + dataset);
-    sh("echo 1 >/$B/look/by-hand; zfs unmount " + dataset);
-  }
-
-  private String readAside(String dataset, String file) throws Exception {
-    sh("zfs set mountpoint=/$A/lost " + dataset + "; zfs mount " + dataset);
-    return sh("cat /$A/lost/" + file);
-  }
-
-  private static DataDriver open(String top) throws IOException {
-    DataDriver driver =
-        Drivers.open(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
-    driver.check();
-    driver.recover(1);
-    return driver;
-  }
-
-  private long snapshot(DataDriver live) throws IOException {
-    GenerationName base = last;
-    last = new GenerationName(1, base == null ? 1 : base.number() + 1);
-    return live.snapshot(last, base);
-  }
-
-  private void copy(DataDriver from, DataDriver to, long mostBytes) throws IOException {
-    snapshot(from);
-    pull(from, to, mostBytes);
-  }
-
-  private void cut(DataDriver from, DataDriver to, long bytes) throws Exception {
-    fails(Reason.FAILED, () -> pull(from, to, bytes));
-    is("cut", sent > bytes, true);
-  }
-
-  private void pull(DataDriver from, DataDriver to, long mostBytes) throws IOException {
-    Offer offer = from.offer(last);
-    sent = 0;
-    to.pull(
-        last,
-        new Offer() {
-          @Override
-          public List<Part> parts() {
-            return offer.parts();
-          }
-
-          @Override
-          public void send(Request request, OutputStream into) throws IOException {
-            offer.send(request, breaking(into, mostBytes));
-          }
-        },
-        1);
-    List<Snapshot> all = from.snapshots();
-    is("whole", to.snapshots().contains(all.get(all.size() - 1)), true);
-  }
-
-  private OutputStream breaking(OutputStream into, long mostBytes) {
-    return new FilterOutputStream(into) {
-      private long written;
-
-      @Override
-      public void write(byte[] bytes, int from, int length) throws IOException {
-        // This is more than a pipe holds, so the receive has begun.
-        if (written < MB / 2 && written + length >= MB / 2) {
-          try {
-            duringStream.run();
-          } catch (Exception e) {
-            throw new AssertionError(e);
-          }
-        }
-        written += length;
-        sent += length;
-        if (sent > mostBytes) {
-          throw new IOException("the line breaks after " + mostBytes + " bytes");
-        }
-        out.write(bytes, from, length);
-      }
-    };
-  }
-
-  private void handOver(DataDriver from, DataDriver to) throws Exception {
-    String before = files(from);
-    from.takeDown(1);
-    from.shelve(1);
-    String id = to.prepare(last, 1);
-    to.goLive(1);
-    is("live", to.liveId(), id);
-    is("files", files(to), before);
-  }
-
-  private String files(DataDriver live) throws Exception {
-    String set = live == a ? "$A/www" : "$B/www";
-    return sh("m=$(findmnt -no target " + set + "); find $m -type f -execdir cksum {} + | sort");
-  }
-
-  private void write(String file, int megabytes) throws Exception {
-    sh("head -c " + megabytes + "M /dev/urandom >/" + file);
-  }
-
-  private String sh(String commands) throws Exception {
-    String all = "A=a/" + top + " B=b/" + top + "; " + commands;
-    Process shell = new ProcessBuilder("sh", "-ec", all).redirectErrorStream(true).start();
-    String said = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    is(commands + ": " + said, shell.waitFor(), 0);
-    return said.strip();
-  }
-
-  private static void fails(Reason reason, Step step) throws Exception {
-    try {
-      step.run();
-    } catch (IOException e) {
-      is(e.getMessage(), DataException.reasonOf(e), reason);
-      return;
-    }
-    throw new AssertionError("succeeded, should be " + reason);
-  }
-
-  private static void is(String what, Object is, Object should) {
-    if (!Objects.equals(is, should)) {
-      throw new AssertionError(what + ": " + is + ", should be " + should);
-    }
   }
 }

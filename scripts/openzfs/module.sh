@@ -20,7 +20,8 @@ make_openzfs() (
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $uri bookworm main contrib" \
     >"$target/apt/sources.list"
   contrib update && cd "$into" &&
-    contrib download zfsutils-linux lib{zfs4,zpool5,nvpair3,uutil3}linux btrfs-progs liblzo2-2 libcap2-bin &&
+    contrib download zfsutils-linux lib{zfs4,zpool5,nvpair3,uutil3}linux btrfs-progs liblzo2-2 libcap2-bin \
+      nfs-kernel-server &&
     cd build && contrib download zfs-dkms "linux-headers-$release" "$common" linux-kbuild-6.1 || return
   for each in *.deb; do
     dpkg-deb -x "$each" . || return
