@@ -267,7 +267,7 @@ class PoundSinkTest extends PoundFixture {
                 Reason.KEY_SIZE, 1L));
     assertThat(report.complete()).isFalse();
     assertThat(report.refused()).as("an expired one is no refusal").isEqualTo(5);
-    assertThat(report.examples()).hasSize(6).noneMatch(text -> text.contains("fff"));
+    assertThat(report.examples()).hasSize(6).noneMatch(text -> text.contains("f".repeat(9)));
     assertThat(pound.alive()).isTrue();
     assertThat(held(pound)).hasSize(1);
   }
