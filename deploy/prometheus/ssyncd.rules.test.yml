@@ -120,7 +120,7 @@ tests:
             exp_annotations:
               summary: "lb1: sink-failed"
               description: >-
-                `ssyncdctl status` there says what is wrong and what to do; docs/warnings.md says more of
+                `ssyncdctl status` there says what is wrong and what to do; docs/reference/warnings.md says more of
                 sink-failed.
 
   - name: a copy is old

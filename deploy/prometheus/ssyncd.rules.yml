@@ -7,7 +7,7 @@
 #
 # Clusters are told apart by their jobs, whose names begin with ssyncd. Severity critical: clients are
 # or soon will be logged out, wake somebody. Severity warning: the next failure would be one of these.
-# docs/metrics.md says what each metric answers, docs/warnings.md what to do about each warning.
+# docs/reference/metrics.md says what each metric answers, docs/reference/warnings.md what to do about each warning.
 groups:
   - name: ssyncd
     rules:
@@ -95,5 +95,5 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.code }}"
           description: >-
-            `ssyncdctl status` there says what is wrong and what to do; docs/warnings.md says more of
+            `ssyncdctl status` there says what is wrong and what to do; docs/reference/warnings.md says more of
             {{ $labels.code }}.

@@ -28,7 +28,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl import 10.0.0.1:7777 --for 10m   the same for ten minutes",
       "",
       "The old protocol says neither how old recent entries are nor when its answer is",
-      "whole; the report says what is not known. The way is in docs/migration.md.",
+      "whole; the report says what is not known. The way is in docs/migration/from-cpp-ssyncd.md.",
       "",
       "Exit codes: 0 done, 65 something was refused, 75 this node does not lead,",
       "the old master cannot be reached, or an import runs already."

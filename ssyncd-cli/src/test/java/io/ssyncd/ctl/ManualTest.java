@@ -50,7 +50,7 @@ class ManualTest {
         commands.add(found.group(1));
       }
     }
-    Files.readAllLines(TOP.resolve("docs/commands.md")).stream()
+    Files.readAllLines(TOP.resolve("docs/reference/commands.md")).stream()
         .filter(line -> line.startsWith("| `ssyncdctl "))
         .flatMap(line -> SHORT.matcher(line.split(" \\| ", 2)[0]).results())
         .forEach(found -> commands.add("ssyncdctl " + found.group(1)));

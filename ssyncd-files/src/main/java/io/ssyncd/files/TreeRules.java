@@ -29,7 +29,7 @@ public final class TreeRules {
 
   private static final long MIB = 1024 * 1024;
   private static final String USE_A_DATASET =
-      "Exclude what need not be replicated, or use a dataset (docs/datasets.md)";
+      "Exclude what need not be replicated, or use a dataset (docs/guides/datasets.md)";
 
   private static final int MOST_NAME_BYTES = 255;
   private static final int PERMISSIONS = 0777;

@@ -126,11 +126,11 @@ class TreeRulesTest {
   @Test
   void aRefusalGivesAReadableLimitAndPointsToDatasets() {
     assertThatThrownBy(() -> TreeRules.check(List.of(files(TreeRules.MOST_FILES + 1, 1))))
-        .hasMessageContainingAll("10,000 files", "docs/datasets.md", "stopped at 010000");
+        .hasMessageContainingAll("10,000 files", "docs/guides/datasets.md", "stopped at 010000");
     assertThatThrownBy(() -> TreeRules.check(List.of(files(7, TreeRules.MOST_FILE_BYTES))))
-        .hasMessageContainingAll("100 MiB", "docs/datasets.md", "stopped at 000006");
+        .hasMessageContainingAll("100 MiB", "docs/guides/datasets.md", "stopped at 000006");
     assertThatThrownBy(() -> TreeRules.checkSize("video", TreeRules.MOST_FILE_BYTES + 1))
-        .hasMessageContainingAll("video", "16 MiB", "docs/datasets.md");
+        .hasMessageContainingAll("video", "16 MiB", "docs/guides/datasets.md");
   }
 
   private static TreeEntry[] files(int count, long size) {

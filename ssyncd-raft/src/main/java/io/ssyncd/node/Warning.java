@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param code stable, for scripts: lower-case words joined by hyphens, such as {@code two-nodes}
  * @param text for people: what is wrong and what to do. Its wording may change in any release.
- * @param fields facts for programs, sorted by name; docs/warnings.md lists them. The status page
- *     and the metrics show {@code member} and {@code subject}, so these must not identify a client.
+ * @param fields facts for programs, sorted by name; docs/reference/warnings.md lists them. The
+ *     status page and the metrics show {@code member} and {@code subject}, so these must not
+ *     identify a client.
  */
 public record Warning(String code, String text, Map<String, String> fields) {
   /** Copies the fields. */

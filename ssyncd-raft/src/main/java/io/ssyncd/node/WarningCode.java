@@ -4,7 +4,7 @@ import java.util.Locale;
 
 /**
  * The warnings of a node itself; sources and sinks have codes of their own. The words are stable,
- * for scripts; docs/warnings.md says what to do.
+ * for scripts; docs/reference/warnings.md says what to do.
  */
 public enum WarningCode {
   /** Two voters: when one is gone, nothing is committed. */

@@ -16,9 +16,11 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What docs/json.md promises of each verb's document, and whether a document keeps it. */
+/**
+ * What docs/reference/json.md promises of each verb's document, and whether a document keeps it.
+ */
 public final class JsonSchema {
-  private static final Path MANUAL = Path.of("..", "docs", "json.md");
+  private static final Path MANUAL = Path.of("..", "docs", "reference", "json.md");
   private static final Pattern ROW = Pattern.compile("\\| (`.+`) \\| ([^|]+) \\|.*");
   private static final Pattern NAME = Pattern.compile("`([^`]+)`");
 
@@ -68,7 +70,7 @@ public final class JsonSchema {
     TreeSet<String> unknown = new TreeSet<>();
     paths(document, "", unknown);
     unknown.removeIf(this::isKnown);
-    assertThat(unknown).as(verb + ": fields that docs/json.md does not name").isEmpty();
+    assertThat(unknown).as(verb + ": fields that docs/reference/json.md does not name").isEmpty();
   }
 
   /** How many objects were found where a field's parent is: for a test that wants some. */

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** docs/metrics.md has the metrics that there are, and alerts and the dashboard use no others. */
+/**
+ * docs/reference/metrics.md has the metrics that there are, and alerts and the dashboard use no
+ * others.
+ */
 @ExtendWith(ShowsLogsOnFailure.class)
 class MetricsPageTest {
   private static final Path TOP = Path.of("..");
@@ -41,7 +44,7 @@ class MetricsPageTest {
   }
 
   private static Set<String> page() throws IOException {
-    return names(Files.readString(TOP.resolve("docs/metrics.md")));
+    return names(Files.readString(TOP.resolve("docs/reference/metrics.md")));
   }
 
   @ParameterizedTest
@@ -84,7 +87,7 @@ class MetricsPageTest {
   @Test
   void thePageNamesEachAlert() throws IOException {
     String rules = Files.readString(TOP.resolve("deploy/prometheus/ssyncd.rules.yml"));
-    String manual = Files.readString(TOP.resolve("docs/metrics.md"));
+    String manual = Files.readString(TOP.resolve("docs/reference/metrics.md"));
 
     assertThat(Pattern.compile("alert: (\\w+)").matcher(rules).results().map(a -> a.group(1)))
         .hasSize(7)

@@ -25,9 +25,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * docs/migration.md, word for word: its commands are read from it and run, each on its host; what
- * is said there to the old daemon, to systemd and to keepalived, doubles do. A command that this
- * test does not know fails it.
+ * docs/migration/from-cpp-ssyncd.md, word for word: its commands are read from it and run, each on
+ * its host; what is said there to the old daemon, to systemd and to keepalived, doubles do. A
+ * command that this test does not know fails it.
  */
 @Tag("share-8")
 @TestMethodOrder(MethodOrderer.MethodName.class)
@@ -37,7 +37,7 @@ class MigrationTest {
   private static final int OLD_BACKUPS_PORT = 7779;
 
   @TempDir Path dir;
-  private final Runbook runbook = Runbook.read("migration.md");
+  private final Runbook runbook = Runbook.read("migration/from-cpp-ssyncd.md");
   private final Map<String, Supplier<Integer>> hands = new HashMap<>();
   private Cluster cluster;
   private OldMaster old;

@@ -30,13 +30,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * The conversation that was captured from the original daemon and its tool, held once more with
  * ours: same commands, same farm and session, same bytes on standard output. The table of it is in
- * docs/old-commands.md.
+ * docs/migration/legacy-commands.md.
  */
 @Tag("long")
 class OldCommandsTest {
   private static final Pattern LINE =
       Pattern.compile("(\\S.*?)\\s+req=.* resp='.*' rc=(\\d+) stdout='(.*)'");
-  private static final Path DOCUMENT = Path.of("../docs/old-commands.md");
+  private static final Path DOCUMENT = Path.of("../docs/migration/legacy-commands.md");
   private static final String BEGIN = "<!-- checked by OldCommandsTest -->\n";
   private static final String END = "<!-- end -->\n";
 

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * docs/operations.md, word for word and from its beginning to its end: each command is run on its
- * host, and no session is lost on the way.
+ * docs/operations/maintenance.md, word for word and from its beginning to its end: each command is
+ * run on its host, and no session is lost on the way.
  */
 @Tag("long")
 @Timeout(600)
@@ -39,7 +39,7 @@ class OperationsTest {
     for (String name : List.of("lb1", "lb2", "lb3")) {
       spec.knows(name, "lb1", "lb2", "lb3");
     }
-    Runbook runbook = Runbook.read("operations.md");
+    Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
     try (Cluster cluster = spec.knows("lb4", "lb4", "lb2").build()) {
       Member leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
       leader.pound("shop").traffic("client-", SESSIONS - 1);

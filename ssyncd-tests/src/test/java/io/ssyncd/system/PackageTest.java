@@ -42,10 +42,18 @@ class PackageTest {
     }
   }
 
-  /** docs/upgrade.md, word for word: its commands are read from it and run, each on its host. */
+  /**
+   * docs/operations/upgrade.md, word for word: its commands are read from it and run, each on its
+   * host.
+   */
   @Test
   void everyCommandOfThePageDoesWhatItSays() throws Exception {
-    Runbook page = Runbook.read("upgrade.md");
+    Runbook page =
+        Runbook.read(
+            "guides/pound.md",
+            "operations/upgrade.md",
+            "operations/backup.md",
+            "guides/install.md");
     try (PackagedCluster cluster = new PackagedCluster(dir, bare)) {
       for (String step : page.steps()) {
         cluster.prepare(step);

@@ -23,9 +23,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Three hosts on which the commands of docs/upgrade.md are given, each with a stand-in for Pound;
- * and {@code ca}, which is this machine. Scripts do what a person does with {@code editor} and
- * {@code scp}. Sessions that came after the first step have to be there after each of the others.
+ * Three hosts on which the commands of docs/operations/upgrade.md are given, each with a stand-in
+ * for Pound; and {@code ca}, which is this machine. Scripts do what a person does with {@code
+ * editor} and {@code scp}. Sessions that came after the first step have to be there after each of
+ * the others.
  */
 final class PackagedCluster implements AutoCloseable {
   private static final int SESSIONS = 300;

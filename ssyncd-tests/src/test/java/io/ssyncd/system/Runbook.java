@@ -21,9 +21,16 @@ final class Runbook {
   /** A command and the host it is given on; {@code all}: on each balancer. */
   record Line(String host, String command) {}
 
-  static Runbook read(String page) {
-    Path file = Path.of("..", "docs", page);
+  /** Reads pages below {@code docs} as one procedure, in the given order. */
+  static Runbook read(String... pages) {
     Runbook runbook = new Runbook();
+    for (String page : pages) {
+      runbook.add(Path.of("..", "docs", page));
+    }
+    return runbook;
+  }
+
+  private void add(Path file) {
     String step = "";
     try {
       for (String line : Files.readAllLines(file)) {
@@ -31,15 +38,14 @@ final class Runbook {
         Matcher command = COMMAND.matcher(line);
         if (heading.matches()) {
           step = heading.group(1);
-          runbook.steps.put(step, new ArrayList<>());
+          steps.put(step, new ArrayList<>());
         } else if (command.matches()) {
-          runbook.steps.get(step).add(new Line(command.group(1), command.group(2)));
+          steps.get(step).add(new Line(command.group(1), command.group(2)));
         }
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return runbook;
   }
 
   /** The names of all steps, in order. */

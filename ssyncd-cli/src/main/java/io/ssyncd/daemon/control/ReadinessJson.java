@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.MemberReadiness;
 
-/** A member's readiness in {@code status -o json}; see docs/json.md. */
+/** A member's readiness in {@code status -o json}; see docs/reference/json.md. */
 final class ReadinessJson {
 
   private ReadinessJson() {}

@@ -9,7 +9,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 
-/** Datasets as docs/json.md has them. */
+/** Datasets as docs/reference/json.md has them. */
 final class DataJson {
   private DataJson() {}
 

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Sets and their versions as docs/json.md has them. */
+/** Sets and their versions as docs/reference/json.md has them. */
 final class SetsJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 

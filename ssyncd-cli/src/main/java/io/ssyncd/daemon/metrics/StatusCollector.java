@@ -66,7 +66,7 @@ final class StatusCollector implements MultiCollector {
     all.gauge("ssyncd_warnings", "Things an operator should look at.", now.warnings().size());
     all.gauge(
         "ssyncd_warning",
-        "How many warnings of a code there are; docs/warnings.md says what to do.",
+        "How many warnings of a code there are; docs/reference/warnings.md says what to do.",
         now.warnings().stream()
             .collect(Collectors.groupingBy(Warning::code, TreeMap::new, Collectors.counting()))
             .entrySet()

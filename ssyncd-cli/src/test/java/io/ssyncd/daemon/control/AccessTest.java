@@ -36,11 +36,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Who may what at the control sockets: every verb, asked for by processes of other users and
- * groups, comes out as docs/access.md has it.
+ * groups, comes out as docs/guides/access.md has it.
  */
 @Timeout(120)
 class AccessTest {
-  private static final Path PAGE = Path.of("..", "docs", "access.md");
+  private static final Path PAGE = Path.of("..", "docs", "guides", "access.md");
   private static final String PASSWORD = "YWxpY2U6c2VjcmV0";
   private static final String STRANGER = "54321";
 

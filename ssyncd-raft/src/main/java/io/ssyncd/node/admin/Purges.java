@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the cluster forget records, in its files as well; docs/decisions/forgetting.md says how.
- * Blocks its caller. Thread-safe; one purge at a time on this node.
+ * Makes the cluster forget records, in its files as well; docs/internals/decisions/forgetting.md
+ * says how. Blocks its caller. Thread-safe; one purge at a time on this node.
  */
 public final class Purges {
   private static final Logger log = LoggerFactory.getLogger(Purges.class);

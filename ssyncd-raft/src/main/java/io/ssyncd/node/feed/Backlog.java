@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class Backlog {
 
-  /** The cost of a record until one has been measured. Pound's is in docs/benchmark.md. */
+  /**
+   * The cost of a record until one has been measured. Pound's is in docs/internals/benchmark.md.
+   */
   private static final long PROXY_RECORD_NANOS = 200_000;
 
   private static final long KERNEL_RECORD_NANOS = 20_000;

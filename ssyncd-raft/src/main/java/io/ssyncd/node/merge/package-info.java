@@ -1,6 +1,7 @@
 /**
  * Brings the sessions that a member collects while it is not ingesting to the leader, which merges
- * them into the cluster. See docs/decisions/merging.md. Internal: not an API for programs.
+ * them into the cluster. See docs/internals/decisions/merging.md. Internal: not an API for
+ * programs.
  */
 @NullMarked
 package io.ssyncd.node.merge;

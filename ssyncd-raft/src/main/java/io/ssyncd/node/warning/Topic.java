@@ -1,6 +1,6 @@
 package io.ssyncd.node.warning;
 
-/** The sections of docs/warnings.md, in order. */
+/** The sections of docs/reference/warnings.md, in order. */
 enum Topic {
   CLUSTER("The cluster"),
   POUND("Pound and its configuration"),

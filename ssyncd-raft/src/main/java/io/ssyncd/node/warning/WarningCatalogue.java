@@ -13,11 +13,11 @@ import java.util.Optional;
  * entry is its name in lower case with hyphens. Released codes are never renamed or removed.
  *
  * <p>To add a warning, add an entry and create its instances with {@link #with}. If its advice
- * depends on a field, override {@link #advice}. Then regenerate docs/warnings.md:
+ * depends on a field, override {@link #advice}. Then regenerate docs/reference/warnings.md:
  *
  * <pre>
  * mvn -q compile -pl ssyncd-raft &amp;&amp; java -cp ssyncd-raft/target/classes \
- *     io.ssyncd.node.warning.WarningsPage docs/warnings.md
+ *     io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md
  * </pre>
  *
  * <p>Plug-ins may use codes that are not listed here. Such a warning degrades the status, and its
@@ -79,7 +79,7 @@ public enum WarningCatalogue {
       "A failover to this member would interrupt service, move clients or wait for a backlog. There"
           + " is one warning for each member and subject.",
       "If the member is catching up, wait. Otherwise fix the cause that the message names. See"
-          + " [Readiness](readiness.md).",
+          + " [Readiness](../operations/readiness.md).",
       WarningField.STATE,
       WarningField.IMPACT) {
     @Override
@@ -126,7 +126,7 @@ public enum WarningCatalogue {
       "This member can connect to the members that the message names, but they cannot connect to"
           + " it. It receives no entries while one of them leads, and cannot vote for them.",
       "Allow the TCP port that the message names between all members, in both directions. See"
-          + " [Ports](operations.md#ports)."),
+          + " [Ports](ports-and-paths.md#ports)."),
   LAG(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -178,8 +178,9 @@ public enum WarningCatalogue {
       "A member's clock is off",
       "Synchronise that host's clock with NTP.",
       "A member's clock is off by more than `cluster.clock-limit` (1 s). The ages of kernel table"
-          + " entries are [corrected](decisions/clocks.md#whose-clock) by the estimated offset."
-          + " Session times are corrected from 2 s on, if most members' clocks agree.",
+          + " entries are [corrected](../internals/decisions/clocks.md#whose-clock) by the"
+          + " estimated offset. Session times are corrected from 2 s on, if most members' clocks"
+          + " agree.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
       Topic.CLUSTER,
@@ -556,7 +557,7 @@ public enum WarningCatalogue {
       "A kernel table or nftables map was recreated without its entries, for example by a firewall"
           + " reload. The entries are written back, at most every 10 s. Entries that are removed"
           + " from an existing table are [not written"
-          + " back](decisions/kernel-tables.md#what-is-taken-out-stays-out).",
+          + " back](../internals/decisions/kernel-tables.md#what-is-taken-out-stays-out).",
       "Find out what reloads the rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
@@ -783,10 +784,10 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A file set is configured differently on members",
       "Give all members the same files.sets, then run ssyncdctl reload.",
-      "The members' configurations of a [set](files.md) differ in the keys that the message names,"
-          + " one member lacks the set, or two members share one directory. The leader's"
-          + " configuration decides which members hold the set. No version can be written until"
-          + " every member, including witnesses, has a `files` section.",
+      "The members' configurations of a [set](../guides/file-sets.md) differ in the keys that the"
+          + " message names, one member lacks the set, or two members share one directory. The"
+          + " leader's configuration decides which members hold the set. No version can be written"
+          + " until every member, including witnesses, has a `files` section.",
       "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
           + " `path` and `members` need a restart."),
   FILES_UNPUBLISHED(
@@ -806,9 +807,9 @@ public enum WarningCatalogue {
       "Some files of a set are not replicated",
       "Fix each file as the message says, or exclude it on all members.",
       "The message names files that a member [leaves out of its"
-          + " versions](files.md#withheld-files): they keep changing, stay open for writing, have"
-          + " an ACL, or have a name that is not UTF-8 or has a control character. The rest of the"
-          + " set is replicated.",
+          + " versions](../guides/file-sets.md#withheld-files): they keep changing, stay open for"
+          + " writing, have an ACL, or have a name that is not UTF-8 or has a control character."
+          + " The rest of the set is replicated.",
       "Fix each file as the message says, or add it to `exclude` on all members. The file is"
           + " published, and the warning ends, when the cause is gone."),
   FILES_NOT_STARTED(
@@ -817,7 +818,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A file set has not been started",
       "On the member whose files are right, run ssyncdctl files write SET.",
-      "A [set](files.md) is declared but has no version yet. None of its files are replicated.",
+      "A [set](../guides/file-sets.md) is declared but has no version yet. None of its files are"
+          + " replicated.",
       "Run `ssyncdctl files write SET` on the member whose files are right."),
   FILES_DISPLACED(
       Topic.FILES,
@@ -825,10 +827,10 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "An edit left the live directory",
       "Copy back what you still want, then run ssyncdctl files dismiss SET.",
-      "A user's content was [replaced or rolled back](files.md#displaced-edits), and is in no"
-          + " version. Every member reports the member, the file, the reason and the path of the"
-          + " copy. An undone deletion or change of owner or mode is reported too, and has no copy."
-          + " The warning affects neither leadership nor the VIP.",
+      "A user's content was [replaced or rolled back](../guides/file-sets.md#displaced-edits), and"
+          + " is in no version. Every member reports the member, the file, the reason and the path"
+          + " of the copy. An undone deletion or change of owner or mode is reported too, and has"
+          + " no copy. The warning affects neither leadership nor the VIP.",
       "Review the copy on the member that the message names. The warning ends when a version has"
           + " that content or change at that path, or with `ssyncdctl files dismiss SET` on any"
           + " member."),
@@ -885,11 +887,11 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The systemd unit blocks a file set",
-      "Add the directory to the unit's files.conf and restart: docs/files.md",
+      "Add the directory to the unit's files.conf drop-in, and restart ssyncd.",
       "The daemon's systemd unit prevents a set from going live on this host. The set's directory"
           + " is read-only for the daemon, or its `check` may not create a mount namespace."
           + " Sessions are not affected.",
-      "Install [files.conf](../deploy/systemd/files.conf) as a drop-in of the unit, list the"
+      "Install [files.conf](../../deploy/systemd/files.conf) as a drop-in of the unit, list the"
           + " directory in it, and restart the daemon."),
   FILES_PROGRAM(
       Topic.FILES,
@@ -915,8 +917,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A dataset has not been started",
       "Make the member with the data the leader, then ssyncdctl data start SET.",
-      "A [dataset](datasets.md) is declared but has no generation yet. None of its data is copied"
-          + " or changed.",
+      "A [dataset](../guides/datasets.md) is declared but has no generation yet. None of its data"
+          + " is copied or changed.",
       "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
           + " SET`."),
   DATA_NOT_LIVE(
@@ -967,7 +969,7 @@ public enum WarningCatalogue {
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
           + " still uses the set. The daemon retries.",
       "Stop or unmount the user that the message names; on ZFS, `fuser -vm` finds it. Let the"
-          + " `draining` [hook](failover.md#hooks)"
+          + " `draining` [hook](hooks.md#hooks)"
           + " do so in future."),
   DATA_FAILED(
       Topic.DATASETS,
@@ -1006,7 +1008,7 @@ public enum WarningCatalogue {
       "This standby has files at the path where the set would go live. They are not replicated,"
           + " and a failover sets them aside.",
       "Copy what you need into the live set, and delete the files on the standby. If they return,"
-          + " stop the program that writes them in the `follower` [hook](failover.md#hooks)."),
+          + " stop the program that writes them in the `follower` [hook](hooks.md#hooks)."),
   DATA_DIFFER(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1123,9 +1125,9 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The permissions of the control socket are too wide",
-      "Set control.mode = \"0660\" and use groups: docs/access.md",
+      "Set control.mode = \"0660\" and use groups: docs/guides/access.md",
       "`control.mode` lets every user on this host operate and clear the cluster.",
-      "Set it to `0660`, and grant access through groups: see [access](access.md)."),
+      "Set it to `0660`, and grant access through groups: see [access](../guides/access.md)."),
   KEY_READABLE(
       Topic.HOST,
       Severity.DEGRADED,

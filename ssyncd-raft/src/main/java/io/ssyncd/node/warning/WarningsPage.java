@@ -7,12 +7,12 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Generates docs/warnings.md from the {@link WarningCatalogue}. */
+/** Generates docs/reference/warnings.md from the {@link WarningCatalogue}. */
 public final class WarningsPage {
   /** Regenerates the page when run in the top directory of the repository. */
   static final String COMMAND =
       "mvn -q compile -pl ssyncd-raft && java -cp ssyncd-raft/target/classes"
-          + " io.ssyncd.node.warning.WarningsPage docs/warnings.md";
+          + " io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md";
 
   private static final String INTRODUCTION =
       """
@@ -28,7 +28,7 @@ public final class WarningsPage {
       | degraded | 1, or 2 without a quorum. |
       | critical | The same. The member replicates nothing, and the status page shows the warning in red. |
 
-      The [status page](status-page.md) has no password, so it shows only the messages that are marked public below. A private
+      The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public below. A private
       message could identify a client or a security weakness, so the page shows a fixed title, the member and the subject
       instead. A plug-in's warning whose code is not listed here has the severity degraded and is private.
 

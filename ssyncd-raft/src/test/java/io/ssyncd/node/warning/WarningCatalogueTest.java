@@ -17,8 +17,9 @@ class WarningCatalogueTest {
 
   @Test
   void theManualPageIsUpToDate() throws IOException {
-    assertThat(Files.readString(Path.of("../docs/warnings.md")))
-        .withFailMessage("docs/warnings.md is out of date. Run:%n%s", WarningsPage.COMMAND)
+    assertThat(Files.readString(Path.of("../docs/reference/warnings.md")))
+        .withFailMessage(
+            "docs/reference/warnings.md is out of date. Run:%n%s", WarningsPage.COMMAND)
         .isEqualTo(WarningsPage.text());
   }
 

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * exactly once it rests.
  *
  * <p>Times are those of records: this host's clock, and what it lost if it was set back, see
- * docs/decisions/clocks.md.
+ * docs/internals/decisions/clocks.md.
  */
 final class FollowedMap {
   /** An element that this many listings after the first did not show was added later. */

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** {@code docs/data-flow.md} names classes that are there, and none twice on one way. */
+/** {@code docs/internals/code-tour.md} names classes that are there, and none twice on one way. */
 class DataFlowTest {
   private static final Pattern STEP = Pattern.compile("(?m)^\\| `([\\w.]+)` \\| `(\\w+)` \\|");
   private static final Path TOP = Path.of("").toAbsolutePath().getParent();
@@ -23,7 +23,7 @@ class DataFlowTest {
   void itsClassesAreThereAndNoWayComesBack() throws IOException {
     List<String> missing = new ArrayList<>();
     int found = 0;
-    for (String way : Files.readString(TOP.resolve("docs/data-flow.md")).split("\n## ")) {
+    for (String way : Files.readString(TOP.resolve("docs/internals/code-tour.md")).split("\n## ")) {
       Set<String> gone = new HashSet<>();
       Matcher step = STEP.matcher(way);
       while (step.find()) {

@@ -24,7 +24,7 @@ class NamedTestsTest {
   private static final Path TOP = Path.of("").toAbsolutePath().getParent();
 
   @ParameterizedTest
-  @ValueSource(strings = {"guarantees.md", "threat-model.md"})
+  @ValueSource(strings = {"guarantees.md", "internals/threat-model.md", "internals/atomix.md"})
   void areThere(String page) throws IOException {
     Map<String, String> sources = sources();
     List<String> missing = new ArrayList<>();

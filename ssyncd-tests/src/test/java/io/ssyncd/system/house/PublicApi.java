@@ -17,7 +17,9 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The API that docs/library.md and docs/new-kind.md promise, as found on the class path. */
+/**
+ * The API that docs/library.md and docs/internals/new-kind.md promise, as found on the class path.
+ */
 public final class PublicApi {
   /** One class of each library module: ssyncd-raft, ssyncd-sources and ssyncd-sinks. */
   private static final List<Class<?>> MODULES =
