@@ -141,6 +141,14 @@ public interface ReplicatedLog extends AutoCloseable {
   /** All members of the cluster, this one included, ordered by name. Never blocks. */
   List<LogMember> members();
 
+  /**
+   * Returns the time since another member last responded, or null if it has not responded since
+   * this log started. Never blocks.
+   */
+  default @Nullable Duration sinceLastContact(String member) {
+    return null;
+  }
+
   /** Why another member cannot be talked to; null if it can, or that is not known. Never blocks. */
   default @Nullable String failure(String member) {
     return null;

@@ -403,6 +403,11 @@ public final class SyncNode implements AutoCloseable {
     return found;
   }
 
+  /** Returns the VIP, last contact, version and uptime of each member. Never blocks. */
+  public List<MemberDetails> memberDetails() {
+    return running().members.details();
+  }
+
   /** The last changes of leader that this node saw, the newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
     return running().leaders.newest();

@@ -239,6 +239,13 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
+  public @Nullable Duration sinceLastContact(String other) {
+    Member member = started;
+    Peer peer = member == null ? null : member.peers.peer(other);
+    return peer == null ? null : peer.sinceLastResponse();
+  }
+
+  @Override
   public LogStatus status() {
     Member member = started;
     return member == null ? new LogStatus(Role.INACTIVE, null, 0, 0, 0, false) : member.status();

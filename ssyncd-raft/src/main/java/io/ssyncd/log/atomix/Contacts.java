@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The probes that got through in one direction between two members. Times are those of {@link
@@ -27,6 +28,11 @@ final class Contacts {
 
   boolean isCurrent(long now) {
     return any && now - last <= CURRENT_NANOS;
+  }
+
+  /** Returns the time since the last probe got through, or null if none ever did. */
+  @Nullable Duration sinceLast(long now) {
+    return any ? Duration.ofNanos(now - last) : null;
   }
 
   /** Whether this direction has kept working for a while in which the opposite one has not. */

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.ClockOffset;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** What is known of one other member from probes. Thread-safe. */
@@ -42,6 +43,10 @@ final class Peer {
 
   synchronized boolean isReachable() {
     return responses.isCurrent(System.nanoTime());
+  }
+
+  synchronized @Nullable Duration sinceLastResponse() {
+    return responses.sinceLast(System.nanoTime());
   }
 
   /** Whether the peer responds to this member's probes, while its own probes do not arrive. */

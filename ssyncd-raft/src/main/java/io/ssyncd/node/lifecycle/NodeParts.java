@@ -96,7 +96,7 @@ public final class NodeParts {
   final UnwrittenRecords unwritten;
   final Announcer announcer;
   final TrackUpdater track;
-  final Members members;
+  public final Members members;
   final Successors successors;
   final ReadinessMonitor readiness;
   final ReadinessLog readinessLog = new ReadinessLog();

@@ -1,10 +1,12 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.MemberDetails;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
@@ -12,6 +14,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Deque;
@@ -80,6 +83,25 @@ public final class Members {
       return notice != null && notice.holdsVip();
     }
 
+    MemberDetails details(@Nullable Duration sinceLastContact, Instant now) {
+      return new MemberDetails(
+          name(),
+          member.reachable() && holdsVip(),
+          sinceLastContact,
+          notice == null ? null : notice.release(),
+          uptime(now));
+    }
+
+    /** The start time is by the member's clock, so the offset of that clock is added. */
+    private @Nullable Duration uptime(Instant now) {
+      ClockOffset clock = member.clock();
+      if (notice == null || clock == null || !member.reachable()) {
+        return null;
+      }
+      long itsNowMs = now.plus(clock.ahead()).toEpochMilli();
+      return Duration.ofMillis(Math.max(0, itsNowMs - notice.startedMs()));
+    }
+
     FarmHealth health() {
       return notice == null ? FarmHealth.GOOD : notice.health();
     }
@@ -138,6 +160,14 @@ public final class Members {
     Map<String, MemberReadiness> readiness = readiness(all, ownReadiness);
     return all.stream()
         .map(known -> status(known, status, own, readiness.get(known.name())))
+        .toList();
+  }
+
+  /** Returns the details of all members, ordered by name. */
+  public List<MemberDetails> details() {
+    Instant now = Instant.now();
+    return known().stream()
+        .map(known -> known.details(raft.sinceLastContact(known.name()), now))
         .toList();
   }
 

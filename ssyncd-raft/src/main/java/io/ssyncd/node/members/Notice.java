@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param services what the state machines beside the table tell those of the others, by code
  * @param readiness what a failover to it would cost
  * @param parts the {@linkplain Endpoint#optionalParts optional parts} that its host has
+ * @param release the version of its software, such as {@code 1.1.0}; null if it reports none
  */
 public record Notice(
     long appliedIndex,
@@ -48,7 +49,8 @@ public record Notice(
     SortedMap<String, Bytes> maintenance,
     SortedMap<Integer, Bytes> services,
     MemberReadiness readiness,
-    Set<String> parts) {
+    Set<String> parts,
+    @Nullable String release) {
 
   /** Creates the notice of a 1.0.0 member, whose readiness follows from its health. */
   public Notice(
@@ -78,7 +80,8 @@ public record Notice(
         maintenance,
         services,
         health.toReadiness(),
-        Set.of());
+        Set.of(),
+        null);
   }
 
   public Notice {

@@ -53,6 +53,9 @@ public final class NoticeCodec {
   /** One field for each optional part. Members of release 1.0.0 neither send nor read it. */
   private static final int PART = 16;
 
+  /** The software version. Members of release 1.0.0 neither send nor read it. */
+  private static final int RELEASE = 17;
+
   /** What scopes of a mark may take; the rest is left to the farms. */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 
@@ -93,6 +96,9 @@ public final class NoticeCodec {
       if (to.remaining() >= 3 + readiness.length) {
         field(to, READINESS, readiness.length).put(readiness);
       }
+    }
+    if (notice.release() != null) {
+      named(to, RELEASE, notice.release(), new byte[0]);
     }
     notice.maintenance().forEach((farm, what) -> named(to, MAINTENANCE, farm, what.toArray()));
     if (notice.marked() != null) {
@@ -191,6 +197,7 @@ public final class NoticeCodec {
     SortedMap<Integer, Bytes> services = new TreeMap<>();
     MemberReadiness readiness = null;
     SortedSet<String> parts = new TreeSet<>();
+    String release = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -224,6 +231,7 @@ public final class NoticeCodec {
         case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
         case READINESS -> readiness = ReadinessCodec.decode(body);
         case PART -> parts.add(name(body));
+        case RELEASE -> release = name(body);
         default -> {
           // A newer release says more than this one knows.
         }
@@ -247,7 +255,8 @@ public final class NoticeCodec {
         maintenance,
         services,
         readiness == null ? health.toReadiness() : readiness,
-        parts);
+        parts,
+        release);
   }
 
   /** A scope of a kind that this release does not know is passed over. */

@@ -29,6 +29,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Publishes this member's {@link Notice} when it has changed. It runs on the node's thread. */
 public final class Announcer {
+  /** Null unless the class was loaded from a jar. */
+  private static final @Nullable String RELEASE =
+      Announcer.class.getPackage().getImplementationVersion();
+
   private final ReplicatedLog raft;
   private final Supplier<PromotionState.View> promotion;
   private final Feeds feeds;
@@ -84,7 +88,8 @@ public final class Announcer {
             maintenance(),
             services.notices(),
             readiness,
-            optionalParts()));
+            optionalParts(),
+            RELEASE));
   }
 
   /**
@@ -115,7 +120,8 @@ public final class Announcer {
             notice.maintenance(),
             notice.services(),
             readiness,
-            notice.parts()));
+            notice.parts(),
+            RELEASE));
   }
 
   private synchronized void publish(Notice notice) {

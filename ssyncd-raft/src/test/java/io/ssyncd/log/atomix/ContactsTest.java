@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class ContactsTest {
@@ -47,5 +48,17 @@ class ContactsTest {
     assertThat(out.isCurrent(now)).isFalse();
     assertThat(pass(8, out)).isFalse();
     assertThat(pass(20, out, in)).isFalse();
+  }
+
+  @Test
+  void keepsCountingTheTimeSinceTheLastProbe() {
+    Contacts probes = new Contacts();
+    assertThat(probes.sinceLast(0)).isNull();
+
+    probes.add(Duration.ofSeconds(1).toNanos());
+    probes.add(Duration.ofSeconds(2).toNanos());
+
+    assertThat(probes.sinceLast(Duration.ofSeconds(182).toNanos()))
+        .isEqualTo(Duration.ofMinutes(3));
   }
 }

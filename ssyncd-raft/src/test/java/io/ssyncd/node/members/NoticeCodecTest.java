@@ -159,4 +159,16 @@ class NoticeCodecTest {
       Notice unused = NoticeCodec.decode(bytes);
     }
   }
+
+  @Test
+  void carriesTheReleaseInAFieldOfItsOwn() {
+    byte[] withRelease = {1, 17, 0, 4, 3, '1', '.', '1'};
+
+    Notice read = NoticeCodec.decode(withRelease);
+
+    assertThat(read.release()).isEqualTo("1.1");
+    assertThat(NoticeCodec.decode(NoticeCodec.encode(read)).release()).isEqualTo("1.1");
+    assertThat(NoticeCodec.decode(HexFormat.of().parseHex(OF_THE_FIRST_RELEASE)).release())
+        .isNull();
+  }
 }

@@ -1,0 +1,72 @@
+package io.ssyncd.node.members;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberDetails;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class MemberDetailsTest {
+  private static final Instant NOW = Instant.ofEpochSecond(1_795_230_000);
+  private static final Duration CONTACT = Duration.ofMillis(200);
+
+  /** A VIP holder whose clock is an hour ahead of the observer's. */
+  private static MemberDetails details(boolean reachable, Instant startedByItsClock) {
+    Notice notice =
+        new Notice(
+            1,
+            NodeState.FOLLOWER,
+            true,
+            false,
+            startedByItsClock.toEpochMilli(),
+            FarmHealth.GOOD,
+            new TreeMap<>(),
+            0,
+            null,
+            Set.of(),
+            new TreeMap<>(),
+            new TreeMap<>(),
+            MemberReadiness.of(Map.of()),
+            Set.of(),
+            "1.1.0");
+    ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
+    LogMember member =
+        new LogMember(
+            "b", "b:1", false, true, Role.FOLLOWER, reachable, clock, NoticeCodec.encode(notice));
+    return Members.Known.of(member).details(CONTACT, NOW);
+  }
+
+  @Test
+  void correctsTheUptimeByTheClockOffset() {
+    assertThat(details(true, NOW.plus(Duration.ofMinutes(50))))
+        .isEqualTo(new MemberDetails("b", true, CONTACT, "1.1.0", Duration.ofMinutes(10)));
+  }
+
+  @Test
+  void reportsNoNegativeUptimeAfterTheClockWasSetBack() {
+    assertThat(details(true, NOW.plus(Duration.ofHours(2))).uptime()).isZero();
+  }
+
+  @Test
+  void keepsOnlyTheVersionOfAnUnreachableMember() {
+    assertThat(details(false, NOW))
+        .isEqualTo(new MemberDetails("b", false, CONTACT, "1.1.0", null));
+  }
+
+  @Test
+  void knowsNothingAboutAMemberThatNeverResponded() {
+    LogMember member = new LogMember("b", "b:1", false, true, Role.FOLLOWER, false, null, null);
+
+    assertThat(Members.Known.of(member).details(null, NOW))
+        .isEqualTo(new MemberDetails("b", false, null, null, null));
+  }
+}
