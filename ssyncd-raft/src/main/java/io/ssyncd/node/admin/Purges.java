@@ -29,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the cluster forget records, in its files as well; docs/internals/decisions/forgetting.md
+ * Makes the cluster forget records, in its files as well; docs/internals/design/replicated-state.md
  * says how. Blocks its caller. Thread-safe; one purge at a time on this node.
  */
 public final class Purges {

@@ -41,9 +41,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves the table, and restores a saved one through the log;
- * docs/internals/decisions/restore-and-compare.md says how. Both block their caller. Thread-safe;
- * one restore at a time.
+ * Saves the table, and restores a saved one through the log; docs/internals/design/commands.md says
+ * how. Both block their caller. Thread-safe; one restore at a time.
  */
 public final class Snapshots {
   private static final Logger log = LoggerFactory.getLogger(Snapshots.class);

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * From winning an election to ingesting, and back: the state machine of {@link NodeState}. See
- * docs/internals/decisions/promotion.md for why it is as it is.
+ * docs/internals/design/leadership.md for why it is as it is.
  *
  * <pre>
  * FOLLOWER -> ELECTED       this node was elected; its OPEN is proposed until it is applied

@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * the node asks for leadership if traffic still comes to it, and merges what it learned as every
  * leader does: the newer record wins. Until then no other is ready. One that has the address while
  * the cluster holds nothing served alone as well: before there was a cluster. See
- * docs/internals/decisions/leadership.md.
+ * docs/internals/design/leadership.md.
  *
  * <p>On the node's thread, but for what is only asked.
  */

@@ -1,6 +1,12 @@
 /**
  * Records as bytes in few arrays, which the garbage collector does not walk one by one. Internal:
  * no API for programs.
+ *
+ * <p>Keys are hashed with SipHash and a per-process secret, because clients choose the keys and
+ * must not be able to cause collisions. Every access decodes a new record object, so callers should
+ * iterate once and retain only keys. While a view exists, the heap may hold two copies of each
+ * changed array. Off-heap memory would gain nothing, because byte arrays are cheap for the garbage
+ * collector.
  */
 @NullMarked
 package io.ssyncd.table.packed;

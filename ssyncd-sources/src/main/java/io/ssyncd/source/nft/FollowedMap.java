@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * exactly once it rests.
  *
  * <p>Times are those of records: this host's clock, and what it lost if it was set back, see
- * docs/internals/decisions/clocks.md.
+ * docs/internals/design/replicated-state.md.
  */
 final class FollowedMap {
   /** An element that this many listings after the first did not show was added later. */

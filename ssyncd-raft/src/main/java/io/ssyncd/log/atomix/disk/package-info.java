@@ -2,6 +2,15 @@
  * What the log has promised and what its files hold: ledgers that survive a loss of power, and
  * checks of everything that is found at a start. Atomix writes the files of the log; this room
  * reads them, and knows nothing else of Atomix.
+ *
+ * <p>The files {@code votes} and {@code acknowledged} each have two checksummed slots that are
+ * written alternately. A vote is written to both slots. The acknowledged index is lowered and
+ * synced before the log is truncated. Atomix's {@code ssyncd.conf} has no checksum, so the file
+ * {@code configuration} takes precedence at startup.
+ *
+ * <p>Log segments are zeroed ahead in 4 KiB writes, because the kernel writes back everything that
+ * one write brought into the page cache. A later sync takes 0.14 ms after 4 KiB writes and 3 ms
+ * after 8 MiB writes. Read-ahead has the same effect, so a segment is scanned backwards at startup.
  */
 @NullMarked
 package io.ssyncd.log.atomix.disk;
