@@ -164,19 +164,19 @@ class MigrationTest {
 
   @Test
   void aLivePairBecomesThreeNodesAndNoSessionIsLost() {
-    step("1. Set the new nodes up beside the old pair");
+    step("1. Start the new cluster beside the legacy pair");
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
-    step("2. Follow the old master");
+    step("2. Import from the legacy master");
     step("3. Compare");
     assertThat(cluster.member("lb2").ctl("count", "http").ok().out())
         .isEqualTo("farm:  shop\n" + old.sessions() + "\n\n");
-    step("4. Put the sessions into place");
+    step("4. Write the sessions to Pound and the kernel");
     long now = System.currentTimeMillis() / 1000;
     for (int i = 0; i < 20; i++) {
       client("late-" + i, now);
     }
     cluster.awaitSessions("shop", SESSIONS + 20);
-    step("5. Move the address");
+    step("5. Move the VIP");
     assertThat(cluster.member("lb2").pound("shop").sessions()).hasSize(SESSIONS + 20);
     endTheImport();
     step("6. Turn lb1 into a member");
@@ -186,15 +186,15 @@ class MigrationTest {
 
   @Test
   void theWayBackGivesTheOldDaemonAllThatTheNewClusterKnows() {
-    step("1. Set the new nodes up beside the old pair");
+    step("1. Start the new cluster beside the legacy pair");
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
-    step("2. Follow the old master");
-    step("4. Put the sessions into place");
-    step("5. Move the address");
+    step("2. Import from the legacy master");
+    step("4. Write the sessions to Pound and the kernel");
+    step("5. Move the VIP");
     cluster.member("lb2").pound("shop").traffic("since-", 30);
     cluster.awaitSessions("shop", SESSIONS + 30);
     endTheImport();
-    List<Runbook.Line> back = runbook.commands("7. The way back");
+    List<Runbook.Line> back = runbook.commands("7. Roll back");
     back.subList(0, 2).forEach(this::run);
     cluster.awaitThat(
         "the old daemon has all of it", () -> backup.sessions().size() == SESSIONS + 30);

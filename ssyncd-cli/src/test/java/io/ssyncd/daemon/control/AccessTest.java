@@ -123,13 +123,13 @@ class AccessTest {
     passwords = true;
     requests.clear();
     requests.put("`show` with `--reveal`", "{\"verb\":\"show\",\"kind\":\"http\",\"reveal\":true}");
-    requests.put("`find` by it", "{\"verb\":\"find\",\"who\":\"" + PASSWORD + "\"}");
-    requests.put("`history` by it", "{\"verb\":\"history\",\"who\":\"" + PASSWORD + "\"}");
+    requests.put("`find` by key", "{\"verb\":\"find\",\"who\":\"" + PASSWORD + "\"}");
+    requests.put("`history` by key", "{\"verb\":\"history\",\"who\":\"" + PASSWORD + "\"}");
     requests.put(
-        "`purge` by it", "{\"verb\":\"purge\",\"dryRun\":true,\"key\":\"" + PASSWORD + "\"}");
-    requests.put("`snapshot-save` with it", "{\"verb\":\"snapshot-save\"}");
-    requests.put("`snapshot-restore` beside it", "{\"verb\":\"snapshot-restore\"}");
-    requests.put("`import` beside it", "{\"verb\":\"import\"}");
+        "`purge` by key", "{\"verb\":\"purge\",\"dryRun\":true,\"key\":\"" + PASSWORD + "\"}");
+    requests.put("`snapshot-save`", "{\"verb\":\"snapshot-save\"}");
+    requests.put("`snapshot-restore`", "{\"verb\":\"snapshot-restore\"}");
+    requests.put("`import`", "{\"verb\":\"import\"}");
 
     assertThat(Files.readString(PAGE)).contains(table).contains(table(requests));
   }
