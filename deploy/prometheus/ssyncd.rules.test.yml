@@ -3,7 +3,7 @@ rule_files: [ssyncd.rules.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: three members, all well
+  - name: three healthy members
     interval: 30s
     input_series:
       - { series: 'up{job="ssyncd", instance="lb1"}', values: "1x40" }
@@ -21,7 +21,7 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: "{}", value: 0 }]
 
-  - name: one of three is gone, then another one
+  - name: one of three members fails, then a second
     interval: 30s
     input_series:
       - { series: 'up{job="ssyncd", instance="lb1"}', values: "1x45" }
@@ -40,19 +40,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ssyncd }
             exp_annotations:
-              summary: "ssyncd: the next member that fails stops replication"
+              summary: "ssyncd: one more member failure will stop replication"
               description: >-
-                `ssyncdctl status` says who does not answer. Look at that host: is ssyncd running, is
-                the network?
+                Run `ssyncdctl status` to find the unreachable member. Check its daemon and its network.
       - alertname: SsyncdDown
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: ssyncd, instance: lb3 }
             exp_annotations:
-              summary: "lb3: the daemon does not answer"
+              summary: "lb3: Prometheus cannot reach ssyncd"
               description: >-
-                This balancer would take over without the sessions of the others. `systemctl status
-                ssyncd` there says why; a daemon whose disk is full waits for room, and starts by itself.
+                If the daemon is down, this balancer receives no sessions. Run `systemctl status ssyncd` on
+                it. A daemon with a full disk resumes automatically when space is free.
       - alertname: SsyncdNoQuorum
         eval_time: 10m
         exp_alerts: []
@@ -61,16 +60,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: ssyncd }
             exp_annotations:
-              summary: "ssyncd: no majority of the members, nothing is replicated"
+              summary: "ssyncd: the cluster has no quorum, so replication has stopped"
               description: >-
-                Balancers serve on with the sessions that they know; a balancer that fails takes its
-                newer ones with it. Bring members back: `ssyncdctl status` on any of them says who does
-                not answer.
-      - alertname: SsyncdNobodyCollects # is what no quorum says already
+                The VIP holder keeps serving, but a failover would lose its new sessions. Run `ssyncdctl
+                status` on any member to find the unreachable members, and restore them.
+      - alertname: SsyncdNobodyCollects # SsyncdNoQuorum covers this case
         eval_time: 20m
         exp_alerts: []
 
-  - name: no daemon answers any more
+  - name: all daemons are down
     interval: 30s
     input_series:
       - { series: 'up{job="ssyncd", instance="lb1"}', values: "1x5 0x20" }
@@ -87,7 +85,7 @@ tests:
           - labels: 'ALERTS{alertname="SsyncdNoQuorum", alertstate="firing", job="ssyncd", severity="critical"}'
             value: 1
 
-  - name: a leader that does not come to collect, after many changes, with a warning
+  - name: frequent elections, no ingest and a warning
     interval: 30s
     input_series:
       - { series: 'ssyncd_quorum{job="ssyncd", instance="lb1"}', values: "1x40" }
@@ -100,30 +98,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: ssyncd }
             exp_annotations:
-              summary: "ssyncd: no member collects sessions"
+              summary: "ssyncd: no member is ingesting sessions"
               description: >-
-                New clients are not replicated. `ssyncdctl status` on the leader says at which state it
-                stands and why: mostly a Pound cannot be written, or the virtual address is elsewhere.
+                New sessions are not replicated. Run `ssyncdctl status` on the leader for the reason. Usually
+                the leader cannot write to Pound, or another host holds the VIP.
       - alertname: SsyncdLeaderChangesOften
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, job: ssyncd }
             exp_annotations:
-              summary: "ssyncd: the leader changed 4 times within half an hour"
+              summary: "ssyncd: the leader changed 4 times in 30 minutes"
               description: >-
-                Each change costs clients a moment. Look for a host or a network that is overloaded, and,
-                if the address moves too, at keepalived's log.
+                Each leader change can interrupt clients briefly. Check for an overloaded host or network. If
+                the VIP also moves, read keepalived's log.
       - alertname: SsyncdWarning
         eval_time: 11m
         exp_alerts:
           - exp_labels: { severity: warning, job: ssyncd, instance: lb1, code: sink-failed }
             exp_annotations:
-              summary: "lb1: sink-failed"
+              summary: "lb1: ssyncd reports the warning sink-failed"
               description: >-
-                `ssyncdctl status` there says what is wrong and what to do; docs/reference/warnings.md says more of
-                sink-failed.
+                Run `ssyncdctl status` on this member for the cause and the fix. See also sink-failed in
+                docs/reference/warnings.md.
 
-  - name: a copy is old
+  - name: a dataset replica is old
     interval: 1m
     input_series:
       - { series: 'ssyncd_data_age_seconds{job="ssyncd", instance="lb1", set="www", member="lb2"}', values: "40x40" }
@@ -137,7 +135,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ssyncd, set: www, member: lb3 }
             exp_annotations:
-              summary: "lb3: its copy of www is 25m 0s old"
+              summary: "lb3: the replica of dataset www is 25m 0s old"
               description: >-
-                A failover to it would lose what was written since. `ssyncdctl status` there and on the leader
-                says why.
+                A failover to this member would lose all newer writes. Run `ssyncdctl status` on this member
+                and on the leader for the reason.

@@ -1,27 +1,27 @@
-# Alerts of an ssyncd cluster, for Prometheus. Its members are the targets of one job of their own:
+# Prometheus alerts for an ssyncd cluster. Scrape each cluster's members in a separate job:
 #
 #   scrape_configs:
 #     - job_name: ssyncd
 #       static_configs: [{ targets: ["10.0.0.1:7780", "10.0.0.2:7780", "10.0.0.3:7780"] }]
 #   rule_files: [ssyncd.rules.yml]
 #
-# Clusters are told apart by their jobs, whose names begin with ssyncd. Severity critical: clients are
-# or soon will be logged out, wake somebody. Severity warning: the next failure would be one of these.
-# docs/reference/metrics.md says what each metric answers, docs/reference/warnings.md what to do about each warning.
+# Each job name must start with ssyncd. A critical alert means that clients are losing their sessions or soon will.
+# A warning means that one more failure could have that effect. docs/reference/metrics.md describes the metrics, and
+# docs/reference/warnings.md describes the warning codes.
 groups:
   - name: ssyncd
     rules:
       - alert: SsyncdNoQuorum
-        # Where no daemon answers there is no ssyncd_quorum.
+        # The second condition applies when all daemons are down, because ssyncd_quorum is then absent.
         expr: max by (job) (ssyncd_quorum) == 0 or max by (job) (up{job=~"ssyncd.*"}) == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: no majority of the members, nothing is replicated"
+          summary: "{{ $labels.job }}: the cluster has no quorum, so replication has stopped"
           description: >-
-            Balancers serve on with the sessions that they know; a balancer that fails takes its newer
-            ones with it. Bring members back: `ssyncdctl status` on any of them says who does not answer.
+            The VIP holder keeps serving, but a failover would lose its new sessions. Run `ssyncdctl status`
+            on any member to find the unreachable members, and restore them.
 
       - alert: SsyncdNobodyCollects
         expr: >-
@@ -31,10 +31,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: no member collects sessions"
+          summary: "{{ $labels.job }}: no member is ingesting sessions"
           description: >-
-            New clients are not replicated. `ssyncdctl status` on the leader says at which state it
-            stands and why: mostly a Pound cannot be written, or the virtual address is elsewhere.
+            New sessions are not replicated. Run `ssyncdctl status` on the leader for the reason. Usually the
+            leader cannot write to Pound, or another host holds the VIP.
 
       - alert: SsyncdNoneMayFail
         expr: >-
@@ -48,10 +48,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: the next member that fails stops replication"
+          summary: "{{ $labels.job }}: one more member failure will stop replication"
           description: >-
-            `ssyncdctl status` says who does not answer. Look at that host: is ssyncd running, is the
-            network?
+            Run `ssyncdctl status` to find the unreachable member. Check its daemon and its network.
 
       - alert: SsyncdDown
         expr: up{job=~"ssyncd.*"} == 0
@@ -59,41 +58,41 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the daemon does not answer"
+          summary: "{{ $labels.instance }}: Prometheus cannot reach ssyncd"
           description: >-
-            This balancer would take over without the sessions of the others. `systemctl status ssyncd`
-            there says why; a daemon whose disk is full waits for room, and starts by itself.
+            If the daemon is down, this balancer receives no sessions. Run `systemctl status ssyncd` on it. A
+            daemon with a full disk resumes automatically when space is free.
 
       - alert: SsyncdLeaderChangesOften
         expr: max by (job) (changes(ssyncd_term[30m])) >= 4
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: the leader changed {{ $value }} times within half an hour"
+          summary: "{{ $labels.job }}: the leader changed {{ $value }} times in 30 minutes"
           description: >-
-            Each change costs clients a moment. Look for a host or a network that is overloaded, and, if
-            the address moves too, at keepalived's log.
+            Each leader change can interrupt clients briefly. Check for an overloaded host or network. If the
+            VIP also moves, read keepalived's log.
 
       - alert: SsyncdDataOld
-        # For data.every of up to 5 minutes. Each member tells of all copies; one that is cut off knows less.
+        # The threshold suits a data.every of up to 5 minutes. min ignores stale reports from an isolated member.
         expr: min by (job, set, member) (ssyncd_data_age_seconds) > 900
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.member }}: its copy of {{ $labels.set }} is {{ $value | humanizeDuration }} old"
+          summary: "{{ $labels.member }}: the replica of dataset {{ $labels.set }} is {{ $value | humanizeDuration }} old"
           description: >-
-            A failover to it would lose what was written since. `ssyncdctl status` there and on the leader
-            says why.
+            A failover to this member would lose all newer writes. Run `ssyncdctl status` on this member and
+            on the leader for the reason.
 
       - alert: SsyncdWarning
-        # Some are choices: they are no trouble of the service.
+        # The excluded codes report configuration choices, not failures.
         expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written"} > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.code }}"
+          summary: "{{ $labels.instance }}: ssyncd reports the warning {{ $labels.code }}"
           description: >-
-            `ssyncdctl status` there says what is wrong and what to do; docs/reference/warnings.md says more of
-            {{ $labels.code }}.
+            Run `ssyncdctl status` on this member for the cause and the fix. See also {{ $labels.code }} in
+            docs/reference/warnings.md.

@@ -38,7 +38,8 @@ final class PackagedCluster implements AutoCloseable {
   private static final String REMOVED =
       "/usr/share/ssyncd/bin /var/cache/ssyncd /usr/sbin/ssyncd"
           + " /etc/systemd/system/*/ssyncd.service";
-  private static final String INSTALL = "apt-get install default-jre-headless conntrack keepalived";
+  private static final String INSTALL =
+      "apt-get install default-jre-headless conntrack keepalived curl";
 
   /** The balancers' network leads nowhere. */
   private static final String FETCH = INSTALL + " --download-only";
@@ -106,7 +107,7 @@ final class PackagedCluster implements AutoCloseable {
 
   /** What the page takes for granted where a step begins. */
   void prepare(String step) throws IOException {
-    if (step.equals("Fail over")) {
+    if (step.equals("Set up keepalived")) {
       for (String name : hosts.keySet()) {
         pounds.put(name, pound(hosts.get(name)));
       }
@@ -182,7 +183,7 @@ final class PackagedCluster implements AutoCloseable {
         isNotConfigured(host(line.host()));
       } else if (command.startsWith("apt-get purge")) {
         assertThat(result.out() + result.err())
-            .contains("/var/lib/ssyncd stays", "/etc/ssyncd stays");
+            .contains("rm -r /var/lib/ssyncd", "rm -r /etc/ssyncd");
       }
     }
   }
@@ -254,7 +255,7 @@ final class PackagedCluster implements AutoCloseable {
       assertThat(gone.run("ls /etc/ssyncd").out()).isEqualTo("ca.crt\nlb3.crt\nlb3.key\n");
       assertThat(gone.path("/var/lib/ssyncd")).as("its sessions").isNotEmptyDirectory();
       assertThat(gone.run("ls -d " + REMOVED + " 2>/dev/null").out()).isEmpty();
-    } else if (!pounds.isEmpty()) {
+    } else if (!pounds.isEmpty() && !step.equals("Set up keepalived")) {
       everybodyHoldsAll();
     }
   }

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 /** The commands of a page of the manual, by its headings. */
 final class Runbook {
   private static final Pattern HEADING = Pattern.compile("## (.*)");
-  private static final Pattern COMMAND = Pattern.compile(" {4,}(lb\\d|all|ca)# (.*)");
+  private static final Pattern COMMAND = Pattern.compile(" {4,}(lb\\d|all|ca|web\\d?)# (.*)");
 
   private final Map<String, List<Line>> steps = new LinkedHashMap<>();
 
