@@ -1,11 +1,10 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.UnaryOperator;
 
 /** Summarises the members' readiness in a {@code status} document for people. */
 public final class ReadinessVerdicts {
@@ -17,34 +16,53 @@ public final class ReadinessVerdicts {
     return status.path("members").findValue("readiness") != null;
   }
 
-  /** Returns which balancers are ready for a failover. */
-  public static String summary(JsonNode status, UnaryOperator<String> shown) {
-    Map<String, List<String>> byState = new LinkedHashMap<>();
-    for (String state : List.of("NOT READY", "UNREACHABLE", "catching up", "ready")) {
-      byState.put(state, new ArrayList<>());
+  /** Returns a member's readiness as a table cell. */
+  public static String word(JsonNode member) {
+    if (!member.path("reachable").asBoolean()) {
+      return "UNREACHABLE";
     }
-    for (JsonNode member : status.path("members")) {
-      String state =
-          switch (member.path("readiness").path("state").asText()) {
-            case "ready" -> "ready";
-            case "catching-up" -> "catching up";
-            case "" -> "UNREACHABLE";
-            default -> "NOT READY";
-          };
-      if (!member.path("witness").asBoolean()) {
-        byState
-            .computeIfAbsent(state, unused -> new ArrayList<>())
-            .add(shown.apply(member.path("name").asText()));
+    if (member.path("witness").asBoolean()) {
+      return "votes only";
+    }
+    if (isInMaintenance(member)) {
+      return "maintenance";
+    }
+    return switch (member.path("readiness").path("state").asText()) {
+      case "ready" -> "ready";
+      case "catching-up" -> "catching up";
+      case "" -> "unknown";
+      default -> "NOT READY";
+    };
+  }
+
+  /** Returns whether the member reports that it is in maintenance mode. */
+  public static boolean isInMaintenance(JsonNode member) {
+    return member
+        .path("readiness")
+        .findValuesAsText("subject")
+        .contains(MemberReadiness.MAINTENANCE);
+  }
+
+  /** Returns the costliest subject that the operator did not configure, or a missing node. */
+  public static JsonNode worstProblem(JsonNode member) {
+    JsonNode worst = MissingNode.getInstance();
+    for (JsonNode subject : member.path("readiness").path("subjects")) {
+      if (!subject.path("deliberate").asBoolean() && cost(subject) > cost(worst)) {
+        worst = subject;
       }
     }
-    List<String> parts = new ArrayList<>();
-    byState.forEach(
-        (state, names) -> {
-          if (!names.isEmpty()) {
-            parts.add(state + ": " + Verdicts.names(names));
-          }
-        });
-    return String.join("; ", parts);
+    return worst;
+  }
+
+  /** An impact that only a later release knows ranks as lost state. */
+  private static int cost(JsonNode subject) {
+    return switch (subject.path("impact").asText("none")) {
+      case "none" -> 0;
+      case "delay" -> 1;
+      case "not-replicated" -> 3;
+      case "outage" -> 4;
+      default -> 2;
+    };
   }
 
   /** Returns one line for each cost of a failover that raises no warning. */
@@ -59,7 +77,7 @@ public final class ReadinessVerdicts {
               "A failover to "
                   + member.path("name").asText()
                   + " would "
-                  + effect(subject.path("impact").asText())
+                  + effect(subject)
                   + " ("
                   + subject.path("subject").asText()
                   + "): "
@@ -71,12 +89,15 @@ public final class ReadinessVerdicts {
     return lines;
   }
 
-  private static String effect(String impact) {
-    return switch (impact) {
+  /** Returns the cost of a subject as a verb phrase that follows "A failover would". */
+  public static String effect(JsonNode subject) {
+    String name = subject.path("subject").asText();
+    boolean stored = name.startsWith("files") || name.startsWith("dataset");
+    return switch (subject.path("impact").asText()) {
       case "delay" -> "be delayed";
-      case "outage" -> "interrupt service";
-      case "not-replicated" -> "stop replication";
-      default -> "lose state";
+      case "outage" -> "make client requests fail";
+      case "not-replicated" -> "keep clients served but stop replication";
+      default -> stored ? "serve outdated files" : "move some clients to another backend";
     };
   }
 }

@@ -19,7 +19,7 @@ public final class Verdicts {
   private static final int MAX_NAMES = 3;
 
   /** Of a node that knows no members, not itself either. */
-  private static final String OUTSIDE = "unknown: this node takes no part in its cluster";
+  private static final String OUTSIDE = "unknown, because this member is not in a cluster";
 
   private Verdicts() {}
 
@@ -30,22 +30,22 @@ public final class Verdicts {
       return OUTSIDE;
     }
     if (!leader.isTextual()) {
-      return "NONE; term " + status.path("term").asLong();
+      return "NONE";
     }
     String state =
         members(status)
             .filter(member -> member.path("name").equals(leader))
             .map(member -> member.path("state").asText(""))
-            .filter(word -> !word.isEmpty())
             .findFirst()
-            .map(word -> ", " + word)
             .orElse("");
     return shown.apply(leader.asText())
-        + state
-        + "; term "
-        + status.path("term").asLong()
-        + ", epoch "
-        + status.path("epoch").asLong();
+        + switch (state) {
+          case "INGESTING" -> ", replicating its changes to the other members";
+          case "ELECTED", "CAUGHT_UP", "VERIFIED" -> ", taking over";
+          case "WRITING" -> ", taking over and restoring records";
+          case "DRAINING" -> ", handing over to another member";
+          default -> "";
+        };
   }
 
   /** Whether all members hold the same. */
@@ -55,12 +55,7 @@ public final class Verdicts {
       return OUTSIDE;
     }
     if (status.path("inSync").asBoolean()) {
-      return "yes: "
-          + all
-          + " of "
-          + all
-          + " members hold the same at index "
-          + status.path("appliedIndex").asLong();
+      return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
     }
     List<String> away = new ArrayList<>();
     List<String> behind = new ArrayList<>();
@@ -74,15 +69,17 @@ public final class Verdicts {
               }
             });
     if (warnings(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
-      return "NOT IN SYNC: members hold different tables";
+      return "NOT IN SYNC: members hold different records; run ssyncdctl digest";
     }
     if (!away.isEmpty()) {
-      return "NOT IN SYNC: no answer of " + names(away);
+      return "NOT IN SYNC: cannot reach " + names(away);
     }
     if (!status.path("quorum").asBoolean()) {
-      return "NOT IN SYNC: nothing is committed";
+      return "NOT IN SYNC: no change can be committed without a quorum";
     }
-    return behind.isEmpty() ? "NOT IN SYNC" : "not quite: " + names(behind) + " on the way";
+    return behind.isEmpty()
+        ? "NOT IN SYNC"
+        : "the latest changes have not yet reached " + names(behind);
   }
 
   /** How many more members may fail. */
@@ -90,26 +87,49 @@ public final class Verdicts {
     if (status.path("members").isEmpty()) {
       return OUTSIDE;
     }
-    long voters = members(status).filter(m -> m.path("voter").asBoolean(true)).count();
-    long answer =
-        members(status)
-            .filter(m -> m.path("voter").asBoolean(true) && m.path("reachable").asBoolean())
-            .count();
-    long needed = voters / 2 + 1;
-    String count = answer + " of " + voters + " voters answer, " + needed + " needed";
+    long voters = voters(status).count();
+    String count =
+        reachableVoters(status)
+            + " of "
+            + voters
+            + " voters reachable, "
+            + needed(status)
+            + " needed";
     if (!status.path("quorum").asBoolean()) {
-      return "LOST: " + count + ": nothing is committed";
+      return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
     }
     long aside = outOfService(status);
+    long spare = spareMembers(status);
+    return (spare > 0
+            ? count + "; " + spare + (spare == 1 ? " more member" : " more members") + " may fail"
+            : "AT RISK: " + count + "; no further member may fail")
+        + (aside > 0 ? "; " + aside + " in maintenance mode" : "");
+  }
+
+  /** Returns how many more members may fail while a quorum and one balancer remain. */
+  public static long spareMembers(JsonNode status) {
     long serving =
         members(status)
             .filter(m -> m.path("reachable").asBoolean() && !m.path("witness").asBoolean())
             .count();
-    long spare = Math.min(answer - needed, serving - aside - 1);
-    return (spare > 0
-            ? "safe: " + count + "; " + spare + " more may fail"
-            : "AT RISK: " + count + "; none may fail")
-        + (aside > 0 ? "; " + aside + " out of service" : "");
+    return Math.min(reachableVoters(status) - needed(status), serving - outOfService(status) - 1);
+  }
+
+  /** Returns whether the reachable voters could form a quorum. */
+  public static boolean enoughVotersAreReachable(JsonNode status) {
+    return reachableVoters(status) >= needed(status);
+  }
+
+  private static long needed(JsonNode status) {
+    return voters(status).count() / 2 + 1;
+  }
+
+  private static long reachableVoters(JsonNode status) {
+    return voters(status).filter(m -> m.path("reachable").asBoolean()).count();
+  }
+
+  private static Stream<JsonNode> voters(JsonNode status) {
+    return members(status).filter(m -> m.path("voter").asBoolean(true));
   }
 
   /**
@@ -137,12 +157,14 @@ public final class Verdicts {
         set.path("apart").forEach(member -> members.add(shown.apply(member.asText())));
         apart.add(
             shown.apply(set.path("name").asText())
-                + (set.path("number").isNull() ? " has no version yet" : " on " + names(members)));
+                + (set.path("number").isNull()
+                    ? " has no version yet"
+                    : " differs on " + names(members)));
       }
     }
     int all = status.path("files").size();
     return apart.isEmpty()
-        ? "equal on all members: " + (all == 1 ? "1 set" : all + " sets")
+        ? (all == 1 ? "1 file set is" : all + " file sets are") + " equal on all members"
         : "NOT EQUAL: " + names(apart) + "; see ssyncdctl files status";
   }
 
@@ -150,13 +172,9 @@ public final class Verdicts {
   public static String upgrade(JsonNode status, UnaryOperator<String> shown) {
     List<String> awaited = new ArrayList<>();
     status.path("awaited").forEach(member -> awaited.add(shown.apply(member.asText())));
-    return "waits for " + names(awaited) + "; leave pound.cfg as it is until all run this release";
-  }
-
-  /** How much there is to do. */
-  public static String trouble(JsonNode status) {
-    int count = status.path("warnings").size();
-    return count == 0 ? "none" : count == 1 ? "1 warning, below" : count + " warnings, below";
+    return "waiting for "
+        + names(awaited)
+        + "; do not change pound.cfg until all members run this release";
   }
 
   private static Stream<Warning> warnings(JsonNode status, WarningCatalogue entry) {
@@ -169,10 +187,14 @@ public final class Verdicts {
     return StreamSupport.stream(status.path("members").spliterator(), false);
   }
 
-  static String names(List<String> all) {
+  /** Joins names with commas, and counts those beyond the third. */
+  public static String names(List<String> all) {
     if (all.size() <= MAX_NAMES) {
       return String.join(", ", all);
     }
-    return String.join(", ", all.subList(0, MAX_NAMES)) + " and " + (all.size() - MAX_NAMES);
+    return String.join(", ", all.subList(0, MAX_NAMES))
+        + " and "
+        + (all.size() - MAX_NAMES)
+        + " more";
   }
 }

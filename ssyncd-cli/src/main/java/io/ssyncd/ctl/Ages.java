@@ -30,11 +30,15 @@ final class Ages {
   /** How long ago, in one unit; a dash for none. */
   static String ago(JsonNode time, Instant now) {
     try {
-      Duration age = Duration.between(Instant.parse(time.asText("")), now);
-      return of(age).replaceFirst("^(\\d+ \\S+).*", "$1") + " ago";
+      return ago(Duration.between(Instant.parse(time.asText("")), now));
     } catch (DateTimeParseException none) {
       return "-";
     }
+  }
+
+  /** Formats an age in its largest unit, such as {@code 3 h ago}. */
+  static String ago(Duration age) {
+    return of(age).replaceFirst("^(\\d+ \\S+).*", "$1") + " ago";
   }
 
   /** To the second, such as {@code 2026-01-01T00:00:00Z}. */

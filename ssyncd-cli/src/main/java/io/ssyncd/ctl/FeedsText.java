@@ -14,6 +14,8 @@ import java.util.TreeMap;
  * there are too many, those in trouble are shown first and then the largest.
  */
 final class FeedsText {
+  static final String HEADING = "FARM, TABLE OR MAP";
+
   private final StringBuilder out = new StringBuilder();
   private final JsonNode status;
   private final Instant now;
@@ -25,10 +27,12 @@ final class FeedsText {
     this.mostRows = mostRows;
   }
 
-  static String of(JsonNode status, Instant now, int mostRows) {
+  static String of(JsonNode status, Instant now, int mostRows, boolean verbose) {
     FeedsText text = new FeedsText(status, now, mostRows);
-    text.feeds();
-    text.writes();
+    text.feeds(verbose);
+    if (verbose) {
+      text.writes();
+    }
     return text.out.toString();
   }
 
@@ -41,7 +45,7 @@ final class FeedsText {
     }
   }
 
-  private void feeds() {
+  private void feeds(boolean verbose) {
     List<Row> rows = rows();
     if (rows.isEmpty()) {
       return;
@@ -51,16 +55,46 @@ final class FeedsText {
             .reversed()
             .thenComparing(Comparator.comparing(Row::records).reversed())
             .thenComparing(Row::name));
+    List<Row> shown = rows.subList(0, Math.min(mostRows, rows.size()));
+    Grid grid = verbose ? details(shown) : summary(shown);
+    if (rows.size() > mostRows) {
+      grid.line("and " + (rows.size() - mostRows) + " more; see ssyncdctl status --all");
+    }
+    out.append('\n').append(grid);
+    notAdopted();
+  }
+
+  private static Grid summary(List<Row> rows) {
+    Grid grid =
+        Grid.of(Grid.left(HEADING, 38), Grid.right("RECORDS", 10), Grid.left("ON THIS HOST", 30));
+    rows.forEach(row -> grid.row(row.name(), row.records(), localState(row)));
+    return grid;
+  }
+
+  private static String localState(Row row) {
+    if (row.source().isMissingNode()) {
+      return "";
+    }
+    if (!row.source().path("started").asBoolean()) {
+      return "replication stopped";
+    }
+    if (!row.source().path("connected").asBoolean()) {
+      return "NOT CONNECTED";
+    }
+    return row.sink().hasNonNull("lastError") ? "WRITE FAILED; see --verbose" : "connected";
+  }
+
+  private Grid details(List<Row> rows) {
     Grid grid =
         Grid.of(
-            Grid.left("FARM OR TABLE", 26),
+            Grid.left(HEADING, 26),
             Grid.right("RECORDS", 8),
             Grid.left("LINK", 4),
             Grid.left("INGEST", 7),
             Grid.left("SINK", 8),
             Grid.right("EVENTS", 9),
-            Grid.right("WRITTEN", 10));
-    for (Row row : rows.subList(0, Math.min(mostRows, rows.size()))) {
+            Grid.right("LAST WRITE", 10));
+    for (Row row : rows) {
       boolean fed = !row.source().isMissingNode();
       grid.row(
           row.name(),
@@ -71,11 +105,19 @@ final class FeedsText {
           fed ? MembersText.number(row.source().path("events")) : "",
           fed ? Ages.ago(row.sink().path("lastWrite"), now) : "");
     }
-    if (rows.size() > mostRows) {
-      grid.line("and " + (rows.size() - mostRows) + " more: ssyncdctl status --all");
-    }
-    out.append('\n').append(grid);
-    notAdopted();
+    return grid;
+  }
+
+  /** Returns whether a source covers all tables or maps of its kind. */
+  static boolean coversAll(JsonNode source) {
+    return source.path("scope").asText().equals(Feed.ALL_TABLES)
+        && !source.path("kind").asText().equals(KindWord.HTTP);
+  }
+
+  /** Names a farm, table or map, or all of a kind as {@code nft (all maps)}. */
+  static String label(JsonNode source) {
+    String kind = source.path("kind").asText();
+    return coversAll(source) ? kind + " (" + Nouns.of(kind).all() + ")" : Rates.name(source);
   }
 
   private static String ingest(JsonNode source) {
@@ -101,11 +143,10 @@ final class FeedsText {
       String name = Rates.name(source);
       JsonNode records = held.remove(name);
       // One feed brings all tables of a kind; a farm may be called so.
-      boolean all =
-          source.path("scope").asText().equals(Feed.ALL_TABLES) && !kind.equals(KindWord.HTTP);
+      boolean all = coversAll(source);
       rows.add(
           new Row(
-              all ? kind + " (" + Nouns.of(kind).all() + ")" : name,
+              label(source),
               all ? total(sessions.path(kind)) : records == null ? 0 : records.asLong(),
               source,
               status.path("sinks").path(i)));
@@ -137,7 +178,8 @@ final class FeedsText {
                 Rates.name(source)
                     + ": "
                     + source.path("notAdopted").asLong()
-                    + " sessions were there when this node began to lead, and are not adopted"));
+                    + " sessions that were on this host before it became leader are not replicated"
+                    + " until their clients return."));
       }
     }
   }
@@ -147,12 +189,12 @@ final class FeedsText {
     Grid grid =
         Grid.of(
             Grid.left("LAST WRITE", 20),
-            Grid.left("INTO", 19),
-            Grid.right("APPLIED", 7),
-            Grid.right("SAME", 7),
+            Grid.left(HEADING, 18),
+            Grid.right("WRITTEN", 7),
+            Grid.right("PRESENT", 7),
             Grid.right("REMOVED", 7),
             Grid.right("REFUSED", 7),
-            Grid.right("WRONG", 7));
+            Grid.right("MISMATCH", 8));
     int rows = 0;
     for (JsonNode sink : status.path("sinks")) {
       for (JsonNode report : sink.path("lastReport")) {
@@ -169,7 +211,7 @@ final class FeedsText {
       }
     }
     if (rows > mostRows) {
-      grid.line("and " + (rows - mostRows) + " more: ssyncdctl status --all");
+      grid.line("and " + (rows - mostRows) + " more; see ssyncdctl status --all");
     }
     if (rows > 0) {
       out.append('\n').append(grid);
@@ -180,10 +222,11 @@ final class FeedsText {
             Prose.of(
                 "",
                 "  ",
-                Rates.name(sink)
-                    + " since "
+                "Writing "
+                    + label(sink)
+                    + " has failed since "
                     + Ages.second(sink.path("stateSince"))
-                    + ": last write failed: "
+                    + ": "
                     + sink.path("lastError").asText()));
       }
     }

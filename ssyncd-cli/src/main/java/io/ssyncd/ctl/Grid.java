@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.Foreign;
 import java.util.List;
 
 /** Rows under a heading, in columns of fixed widths: 80 or less with the blanks between them. */
@@ -27,7 +28,7 @@ final class Grid {
       width += column.width();
     }
     if (width > Columns.WIDTH) {
-      throw new IllegalArgumentException(width + " columns are more than " + Columns.WIDTH);
+      throw new IllegalArgumentException(width + " columns exceed the limit of " + Columns.WIDTH);
     }
     return new Grid(List.of(columns));
   }
@@ -57,6 +58,20 @@ final class Grid {
               : Columns.left(text, column.width()));
     }
     out.append(line.toString().stripTrailing()).append('\n');
+    return this;
+  }
+
+  /** Adds a row whose last cell moves to a line of its own if its column is too narrow. */
+  Grid rowWithLongEnd(Object... cells) {
+    int last = columns.size() - 1;
+    String end = String.valueOf(cells[last]);
+    if (Columns.width(Foreign.shown(end)) <= columns.get(last).width()) {
+      return row(cells);
+    }
+    Object[] shortened = cells.clone();
+    shortened[last] = "";
+    row(shortened);
+    out.append(Columns.right(end, Columns.WIDTH)).append('\n');
     return this;
   }
 

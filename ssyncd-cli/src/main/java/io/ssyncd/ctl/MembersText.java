@@ -13,21 +13,21 @@ final class MembersText {
             Grid.left("MEMBER", 12),
             Grid.left("ROLE", 9),
             Grid.left("STATE", 9),
-            Grid.left("ADDRESS", 21),
             Grid.left("UP", 3),
             Grid.right("APPLIED", 8),
             Grid.right("LAG", 5),
-            Grid.right("CLOCK", 6));
+            Grid.right("CLOCK", 6),
+            Grid.left("ADDRESS", 21));
     for (JsonNode member : members) {
-      grid.row(
+      grid.rowWithLongEnd(
           member.path("name").asText(),
           role(member),
           orDash(member.path("state")),
-          member.path("address").asText(),
           member.path("reachable").asBoolean() ? "yes" : "NO",
           number(member.path("appliedIndex")),
           lag(member, "lagEntries"),
-          offset(member.path("clockOffsetMs")));
+          member.path("reachable").asBoolean() ? offset(member.path("clockOffsetMs")) : "-",
+          member.path("address").asText());
     }
     return grid.toString();
   }

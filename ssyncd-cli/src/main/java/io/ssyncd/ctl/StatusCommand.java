@@ -14,14 +14,16 @@ import picocli.CommandLine.ParentCommand;
 /** {@code status}. */
 @Command(
     name = "status",
-    description = "Who leads, is everyone in sync, is the quorum safe, what is wrong.",
+    description = "Shows whether the cluster is healthy and ready for a failover.",
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl status                  for people",
-      "  ssyncdctl -o json status          for programs: a stable contract",
+      "  ssyncdctl status             show the verdict, members and warnings",
+      "  ssyncdctl status --verbose   add internal states and counters",
+      "  ssyncdctl -o json status     print a stable format for scripts",
       "",
-      "Exit codes: 0 healthy, 1 degraded, 2 no quorum, 3 not running, 4 unknown."
+      "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 3 the daemon is not running; 4",
+      "unknown (permission denied, or no response)."
     })
 final class StatusCommand implements Callable<Integer> {
   private static final int MOST_ROWS = 10;
@@ -31,8 +33,13 @@ final class StatusCommand implements Callable<Integer> {
 
   @Option(
       names = "--all",
-      description = "All members, farms and tables, however many; else the first ten of each.")
+      description = "List all members, farms, tables and maps, not only ten of each.")
   private boolean all;
+
+  @Option(
+      names = {"-v", "--verbose"},
+      description = "Add Raft terms and indexes, internal states, track values and write counts.")
+  private boolean verbose;
 
   @ParentCommand private @Nullable Main main;
 
@@ -42,7 +49,7 @@ final class StatusCommand implements Callable<Integer> {
     try {
       Answer answer = ask(tool);
       int rows = all ? Integer.MAX_VALUE : MOST_ROWS;
-      return tool.print(answer, status -> StatusText.of(status, Instant.now(), rows));
+      return tool.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbose));
     } catch (ControlException e) {
       return absent(tool, e);
     }

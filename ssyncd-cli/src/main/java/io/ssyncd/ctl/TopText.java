@@ -64,26 +64,24 @@ final class TopText {
             + "  "
             + Ages.second(top.path("at"))
             + "  "
-            + top.path("state").asText());
+            + top.path("state").asText()
+            + ", term "
+            + top.path("term").asLong());
+    line("Leader " + Verdicts.leader(top, Columns::name));
+    line("Quorum " + Verdicts.quorum(top));
     line(
-        "leader "
-            + Verdicts.leader(top, Columns::name)
-            + "; index "
-            + top.path("appliedIndex").asLong());
-    line("quorum " + Verdicts.quorum(top));
-    line(
-        "a second: "
+        "Per second: "
             + Rates.text(rates.entries())
-            + " entries, "
+            + " log entries, "
             + Rates.text(rates.changes())
-            + " changes, "
+            + " record changes, "
             + Rates.text(rates.allEvents())
-            + " events of this host");
+            + " local events");
     JsonNode warnings = top.path("warnings");
     if (!warnings.isEmpty()) {
       List<String> codes = new ArrayList<>();
       warnings.forEach(warning -> codes.add(warning.path("code").asText()));
-      line("! " + String.join(", ", codes));
+      line("Warnings: " + Verdicts.names(codes.stream().distinct().toList()));
     }
   }
 
@@ -126,7 +124,8 @@ final class TopText {
       all.add(feed == null ? row : row.setAll((ObjectNode) feed.deepCopy()));
     }
     for (JsonNode feed : feeds.values()) {
-      all.add(feed);
+      ObjectNode row = feed.deepCopy();
+      all.add(FeedsText.coversAll(feed) ? row.put("records", total(feed.path("kind"))) : row);
     }
     all.sort(
         Comparator.comparing((JsonNode row) -> -row.path("records").asLong())
@@ -134,10 +133,24 @@ final class TopText {
     return all;
   }
 
+  private long total(JsonNode kind) {
+    long total = 0;
+    for (JsonNode scope : top.path("scopes")) {
+      total += scope.path("kind").equals(kind) ? scope.path("records").asLong() : 0;
+    }
+    return total;
+  }
+
+  /** An nftables map holds packet marks where a farm has backend addresses. */
+  private static String targetHeading(JsonNode backends) {
+    int marks = backends.findValues("data").size();
+    return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
+  }
+
   private void feeds(List<JsonNode> feeds, int most) {
     Grid grid =
         Grid.of(
-            Grid.left("FARM OR TABLE", 40),
+            Grid.left(FeedsText.HEADING, 40),
             Grid.right("RECORDS", 10),
             Grid.left("LINK", 6),
             Grid.left("INGEST", 7),
@@ -145,7 +158,7 @@ final class TopText {
     for (JsonNode feed : feeds.subList(0, Math.min(most, feeds.size()))) {
       boolean fed = feed.has("connected");
       grid.row(
-          Rates.name(feed),
+          FeedsText.label(feed),
           feed.path("records").asLong(),
           !fed ? "" : feed.path("connected").asBoolean() ? "up" : "DOWN",
           !fed
@@ -166,11 +179,11 @@ final class TopText {
     }
     Grid grid =
         Grid.of(
-            Grid.left("BACKEND OF", 23),
+            Grid.left("FARM OR MAP", 23),
             Grid.left("PORT", 5),
             Grid.left("SERVICE", 16),
-            Grid.left("ADDRESS", 24),
-            Grid.right("SESSIONS", 8));
+            Grid.left(targetHeading(backends), 24),
+            Grid.right("RECORDS", 8));
     int rows = 0;
     for (JsonNode backend : backends) {
       if (rows++ < most) {
@@ -199,7 +212,7 @@ final class TopText {
     int rows = 0;
     for (JsonNode change : top.path("failovers")) {
       if (rows++ < MAX_FAILOVERS) {
-        text.append(rows == 1 ? "LAST CHANGES OF LEADER\n" : "");
+        text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
         text.append(Columns.fit(failover(change), Columns.WIDTH)).append('\n');
       }
     }
@@ -215,7 +228,7 @@ final class TopText {
             ? ", no leader for " + change.path("leaderlessMs").asLong() + " ms"
             : "")
         + (change.hasNonNull("ingestingMs")
-            ? ", served after " + change.path("ingestingMs").asLong() + " ms"
+            ? ", ready after " + change.path("ingestingMs").asLong() + " ms"
             : "");
   }
 }

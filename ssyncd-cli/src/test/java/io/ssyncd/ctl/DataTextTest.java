@@ -2,11 +2,12 @@ package io.ssyncd.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
-/** Datasets as people read them. */
+/** Datasetsets as people read them. */
 class DataTextTest {
   private static final String SETS =
       """
@@ -43,11 +44,16 @@ class DataTextTest {
 
   @Test
   void statusHasTheAgeOfEachCopy() throws IOException {
-    assertThat(StatusText.of(JsonText.read("{\"data\": " + SETS + "}"), Instant.EPOCH, 10))
+    assertThat(
+            StatusText.of(
+                new Answer(0, (ObjectNode) JsonText.read("{\"data\": " + SETS + "}")),
+                Instant.EPOCH,
+                10,
+                false))
         .containsIgnoringWhitespaces(
-            "Data www: live on lb1; lb2 same, 4 s old; lb3 behind, 6 d 0 h old, away;",
+            "Dataset www: live on lb1; lb2 same, 4 s old; lb3 behind, 6 d 0 h old, away;",
             "lb4 has no copy",
-            "Data new: NOT STARTED");
+            "Dataset new: NOT STARTED");
   }
 
   @Test

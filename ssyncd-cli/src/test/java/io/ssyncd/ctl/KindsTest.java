@@ -95,7 +95,7 @@ class KindsTest {
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");
     }
-    assertThat(FeedsText.of(status, Instant.EPOCH, 10))
+    assertThat(FeedsText.of(status, Instant.EPOCH, 10, true))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.node.WarningCode;
 import java.time.Duration;
 import java.time.Instant;
@@ -124,6 +125,108 @@ class LayoutsTest {
     return status;
   }
 
+  private static String text(ObjectNode status, int exit) {
+    return StatusText.of(new Answer(exit, status), NOW, 10, false);
+  }
+
+  private static ObjectNode member(ObjectNode status, int index) {
+    return (ObjectNode) status.path("members").get(index);
+  }
+
+  /** Three members that report their readiness. */
+  private static ObjectNode ready() {
+    ObjectNode status = healthy(3, 1);
+    for (int i = 0; i < 3; i++) {
+      member(status, i).putObject("readiness").put("state", "ready").putArray("subjects");
+    }
+    return status;
+  }
+
+  private static ObjectNode problem(ObjectNode status, int index, String subject, String impact) {
+    ObjectNode readiness = member(status, index).withObject("readiness").put("state", "not-ready");
+    return readiness
+        .withArray("subjects")
+        .addObject()
+        .put("subject", subject)
+        .put("impact", impact);
+  }
+
+  private static String headline(ObjectNode status, int exit) {
+    return Headline.of(new Answer(exit, status));
+  }
+
+  @Test
+  void promisesALosslessFailoverOnlyIfOneIsPossibleAndFree() {
+    assertThat(headline(ready(), Exit.OK)).contains("lose nothing");
+    assertThat(headline(healthy(2, 0), Exit.OK)).contains("too small");
+    assertThat(headline(healthy(3, 0), Exit.OK)).contains("does not report readiness");
+    ObjectNode planned = ready();
+    problem(planned, 1, "http f1", "state-lost").put("deliberate", true);
+    assertThat(headline(planned, Exit.OK)).contains("known costs");
+  }
+
+  @Test
+  void degradedTellsFailingClientsFromMovingClients() {
+    ObjectNode status = ready();
+    problem(status, 1, "http f1", "state-lost");
+    assertThat(headline(status, Exit.DEGRADED))
+        .startsWith("DEGRADED: A failover to lb2 would move some clients")
+        .contains("Ready to take over: lb3.");
+    problem(status, 1, "nft", "outage");
+    assertThat(headline(status, Exit.DEGRADED)).contains("lb2 would make client requests fail");
+    problem(status, 1, "maintenance", "outage");
+    member(status, 2).put("reachable", false);
+    assertThat(headline(status, Exit.DEGRADED))
+        .contains("lb2 is in maintenance mode", "lb3 is unreachable", "another failure")
+        .doesNotContain("requests fail");
+  }
+
+  @Test
+  void noQuorumTellsABlockedPortFromMissingVoters() {
+    ObjectNode status = ready().put("quorum", false);
+    assertThat(headline(status, Exit.NO_QUORUM)).startsWith("NO QUORUM").contains("cluster port");
+    member(status, 1).put("reachable", false);
+    member(status, 2).put("reachable", false);
+    assertThat(headline(status, Exit.NO_QUORUM)).contains("Too few voters");
+  }
+
+  @Test
+  void aStrictStandbyNamesTheVipHolderAndShowsNoFault() {
+    ObjectNode status = ready().put("node", "lb2");
+    member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
+    ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
+    keepalived.put("track", -254).put("trackWhy", "another member leads");
+    keepalived.putObject("instances").put("VI_1", "FAULT");
+    assertThat(text(status, Exit.OK))
+        .contains("VIP      on lb1")
+        .containsPattern("lb1 +leader +ready +2 s ago")
+        .doesNotContain("FAULT", "-254");
+    keepalived.put("track", 0);
+    assertThat(text(status, Exit.OK)).contains("FAULT for VI_1");
+  }
+
+  @Test
+  void longAddressesAreNotCut() {
+    String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
+    assertThat(MembersText.of(extreme().path("members"))).contains(address);
+    assertThat(text(extreme(), Exit.DEGRADED)).contains(address);
+  }
+
+  @Test
+  void topSumsAllMapsAndHeadsMarksAsSuch() {
+    ObjectNode top = healthy(3, 0);
+    top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
+    top.putArray("scopes")
+        .addObject()
+        .put("kind", "nft")
+        .put("scope", "ip a b")
+        .put("records", 100);
+    top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
+    assertThat(TopText.of(top, Rates.between(top, top), 24))
+        .containsPattern("nft \\(all maps\\) +100 ")
+        .contains(" MARK ");
+  }
+
   private static void fits(String text) {
     assertThat(text.lines())
         .allSatisfy(
@@ -135,17 +238,16 @@ class LayoutsTest {
 
   @Test
   void aHealthyClusterIsUnderstoodAtAGlance() {
-    String text = StatusText.of(healthy(3, 1), NOW, 10);
+    String text = text(healthy(3, 1), Exit.OK);
 
-    assertThat(text.lines().toList())
-        .startsWith(
-            "lb1: leader, INGESTING since 2026-01-01T08:58:00Z (3 h 1 min)",
-            "Leader   lb1, INGESTING; term 3, epoch 88",
-            "In sync  yes: 3 of 3 members hold the same at index 912",
-            "Quorum   safe: 3 of 3 voters answer, 2 needed; 1 more may fail",
-            "Trouble  none");
+    assertThat(text)
+        .startsWith("HEALTHY: ")
+        .contains("Leader   lb1", "1 more member may fail")
+        .containsPattern("http f1 +1000 connected")
+        .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
-    assertThat(text).contains("4 min ago");
+    assertThat(StatusText.of(new Answer(Exit.OK, healthy(3, 1)), NOW, 10, true))
+        .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
     fits(text);
   }
 
@@ -154,20 +256,20 @@ class LayoutsTest {
     ObjectNode status = healthy(3, 1);
     status.putArray("awaited").add("lb3");
 
-    assertThat(StatusText.of(status, NOW, 10))
-        .contains("Trouble  none\nUpgrade  waits for lb3; leave pound.cfg as it is");
+    assertThat(text(status, Exit.OK)).contains("Upgrade  waiting for lb3;");
   }
 
   @Test
   void theLongestNamesAndLargestNumbersFit() {
     ObjectNode status = extreme();
 
-    fits(StatusText.of(status, NOW, 10));
-    fits(StatusText.of(status, NOW, Integer.MAX_VALUE));
+    fits(text(status, Exit.OK));
+    fits(StatusText.of(new Answer(Exit.DEGRADED, status), NOW, Integer.MAX_VALUE, true));
     fits(MembersText.of(status.path("members")));
-    String some = StatusText.of(status, NOW, 10);
-    assertThat(some).contains("and 15 more: ssyncdctl members", "more: ssyncdctl status --all");
-    assertThat(some).as("trouble comes first").contains("DOWN");
+    String some = text(status, Exit.OK);
+    assertThat(some)
+        .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
+    assertThat(some).as("trouble comes first").contains("NOT CONNECTED");
   }
 
   @Test
@@ -175,13 +277,12 @@ class LayoutsTest {
     ObjectNode three = healthy(3, 0);
     ((ObjectNode) three.path("members").get(2)).put("reachable", false);
     three.put("inSync", false);
-    assertThat(Verdicts.quorum(three))
-        .isEqualTo("AT RISK: 2 of 3 voters answer, 2 needed; none may fail");
-    assertThat(Verdicts.sync(three, Columns::name)).isEqualTo("NOT IN SYNC: no answer of lb3");
+    assertThat(Verdicts.quorum(three)).startsWith("AT RISK: 2 of 3");
+    assertThat(Verdicts.sync(three, Columns::name)).isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
-    assertThat(Verdicts.quorum(three)).startsWith("LOST: 1 of 3 voters answer, 2 needed");
+    assertThat(Verdicts.quorum(three)).startsWith("LOST: 1 of 3");
     assertThat(Verdicts.leader(three, Columns::name)).startsWith("NONE");
     assertThat(Verdicts.quorum(healthy(2, 0))).startsWith("AT RISK");
     ObjectNode aside = healthy(3, 0);
@@ -193,8 +294,8 @@ class LayoutsTest {
           .putObject("fields")
           .put("member", name);
     }
-    assertThat(Verdicts.quorum(aside)).endsWith("; none may fail; 2 out of service");
-    assertThat(Verdicts.quorum(healthy(5, 0))).endsWith("; 2 more may fail");
+    assertThat(Verdicts.quorum(aside)).startsWith("AT RISK").endsWith("2 in maintenance mode");
+    assertThat(Verdicts.quorum(healthy(5, 0))).endsWith("; 2 more members may fail");
   }
 
   /** A member that was dead for an hour was shown 0 entries behind. */
@@ -203,8 +304,8 @@ class LayoutsTest {
     ObjectNode status = healthy(3, 0);
     ((ObjectNode) status.path("members").get(2)).put("reachable", false);
 
-    assertThat(StatusText.of(status, NOW, 10)).containsPattern("lb3 .* NO +- +-\n");
-    assertThat(MembersText.of(status.path("members"))).containsPattern("lb3 .* NO +912 +- ");
+    assertThat(text(status, Exit.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
+    assertThat(MembersText.of(status.path("members"))).containsPattern("lb3 .* NO +912 +- +- ");
   }
 
   @Test
@@ -212,7 +313,7 @@ class LayoutsTest {
     ObjectNode status = healthy(3, 0).put("inSync", false);
     ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
 
-    assertThat(Verdicts.sync(status, Columns::name)).isEqualTo("not quite: lb2 on the way");
+    assertThat(Verdicts.sync(status, Columns::name)).contains("lb2").doesNotContain("NOT IN SYNC");
   }
 
   @Test
@@ -223,7 +324,7 @@ class LayoutsTest {
         .put("code", "two-nodes")
         .put("text", "two voters");
 
-    assertThat(StatusText.of(status, NOW, 10))
+    assertThat(text(status, Exit.OK))
         .endsWith(
             "! two-nodes: two voters\n"
                 + "  -> Add a third host: ssyncdctl member add NAME HOST:PORT --witness\n");
@@ -266,7 +367,7 @@ class LayoutsTest {
     for (int lines : new int[] {24, 50, 1000}) {
       String text = TopText.of(top, rates, lines);
       fits(text);
-      assertThat(text).contains("LAST CHANGES OF LEADER", "served after 820 ms", "BACKEND OF");
+      assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
         assertThat(text.lines()).hasSizeLessThanOrEqualTo(lines);
       }
@@ -298,7 +399,7 @@ class LayoutsTest {
     String text = TopText.of(later, rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
     assertThat(text)
-        .contains("a second: 10.0 entries")
+        .contains("10.0 log entries")
         .contains("http f1")
         .containsPattern("(?m)^f1 +443 +web +10.1.1.1:8080 +500$");
     assertThat(rates.events().get("http f1")).isEqualTo(10.0);

@@ -76,11 +76,11 @@ class WarningsTextTest {
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";
 
     assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'b'}"))))
-        .endsWith("1 out of service");
+        .endsWith("1 in maintenance mode");
     assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'c'}"))))
-        .doesNotContain("out of service");
+        .doesNotContain("maintenance");
     assertThat(Verdicts.quorum(json(status.formatted(""))))
         .as("a 1.0.0 daemon sends no fields")
-        .endsWith("1 out of service");
+        .endsWith("1 in maintenance mode");
   }
 }

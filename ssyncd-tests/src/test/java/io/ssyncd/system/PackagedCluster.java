@@ -31,7 +31,8 @@ import java.util.stream.Collectors;
 final class PackagedCluster implements AutoCloseable {
   private static final int SESSIONS = 300;
   private static final Duration MOST = Duration.ofMinutes(2);
-  private static final Pattern LINK_UP = Pattern.compile("http shop +\\d+ up ");
+  private static final Pattern LINK_UP =
+      Pattern.compile("\"scope\":\"shop\"[^}]*\"connected\":true");
   private static final String FAILURE = "systemctl kill -s KILL ssyncd";
   private static final int CONFIGURATION = 78;
   private static final int DEGRADED = 1;
@@ -115,7 +116,7 @@ final class PackagedCluster implements AutoCloseable {
           (name, host) ->
               await(name + " hears its Pound")
                   .atMost(MOST)
-                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl status").out()).find()));
+                  .until(() -> LINK_UP.matcher(host.run("ssyncdctl -o json status").out()).find()));
     } else if (step.equals("Upgrade")) {
       serveOnTheFirst();
     } else if (step.startsWith("From /opt")) {

@@ -157,11 +157,12 @@ class ToolTest {
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text)
-        .contains("Leader   " + leader.name() + ", INGESTING")
-        .contains("In sync  yes: 3 of 3 members hold the same")
-        .contains("Quorum   safe: 3 of 3 voters answer, 2 needed; 1 more may fail")
-        .contains("Trouble  none")
+        .startsWith("HEALTHY: ")
+        .contains("Leader   " + leader.name())
+        .contains("1 more member may fail")
+        .doesNotContain("INGESTING", "epoch")
         .contains("http f1");
+    assertThat(follower.ctl("status", "--verbose").ok().out()).contains("INGESTING", "epoch");
     assertThat(follower.ctl("health").ok().out()).isEqualTo("healthy\n");
   }
 
@@ -172,7 +173,7 @@ class ToolTest {
 
     assertThat(text.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(text).doesNotContain("\u001b").doesNotContain(SECRET);
-    assertThat(text).contains("a second: ", "http f1", "10.1.1.1", "LAST CHANGES OF LEADER");
+    assertThat(text).contains("Per second: ", "http f1", "10.1.1.1", "LEADER CHANGES");
     assertThat(follower.ctl("top", "--interval", "0").exit()).isEqualTo(64);
   }
 

@@ -107,7 +107,8 @@ class FilesOperatorTest {
           .isEqualTo(!member.path("name").asText().equals(other.name()));
     }
     assertThat(one.ctl("files", "status").out()).contains("NOT EQUAL", other.name());
-    assertThat(one.ctl("status").out()).contains("Files    NOT EQUAL: web on " + other.name());
+    assertThat(one.ctl("status").out())
+        .contains("Files    NOT EQUAL: web differs on " + other.name());
   }
 
   @Test

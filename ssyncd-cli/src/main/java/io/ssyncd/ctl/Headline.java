@@ -1,0 +1,98 @@
+package io.ssyncd.ctl;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.ReadinessVerdicts;
+import io.ssyncd.cli.Verdicts;
+import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.node.MemberReadiness;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The verdict that {@code status} begins with. Its first word always matches the exit code. */
+final class Headline {
+  /** The verdict describes at most this many members. The warnings name all of them. */
+  private static final int MAX_MEMBERS = 3;
+
+  private Headline() {}
+
+  static String of(Answer answer) {
+    JsonNode status = answer.result();
+    return switch (answer.exit()) {
+      case Exit.OK -> "HEALTHY: " + healthy(status);
+      case Exit.NO_QUORUM -> "NO QUORUM: " + noQuorum(status);
+      default -> "DEGRADED: " + degraded(status);
+    };
+  }
+
+  private static String healthy(JsonNode status) {
+    if (Verdicts.spareMembers(status) <= 0) {
+      return "Replication works, but the cluster is too small to survive the failure of any"
+          + " member.";
+    }
+    if (!ReadinessVerdicts.isReported(status)) {
+      return "Replication works. This daemon's release does not report readiness for a failover.";
+    }
+    return ReadinessVerdicts.plannedCosts(status).isEmpty()
+        ? "A failover now would lose nothing."
+        : "Replication works, but a failover has the known costs listed below.";
+  }
+
+  private static String noQuorum(JsonNode status) {
+    if (status.path("members").isEmpty()) {
+      return "This member takes no part in its cluster. The warnings below give the reason.";
+    }
+    return "This member replicates no changes. "
+        + (Verdicts.enoughVotersAreReachable(status)
+            ? "Enough voters respond, but this member has no working leader. If this persists,"
+                + " check that the other members can connect to this member's cluster port."
+            : "Too few voters are reachable to elect a leader.");
+  }
+
+  private static String degraded(JsonNode status) {
+    List<String> faults = new ArrayList<>();
+    List<String> ready = new ArrayList<>();
+    for (JsonNode member : status.path("members")) {
+      String name = Columns.name(member.path("name").asText());
+      boolean leads = member.path("name").equals(status.path("leader"));
+      JsonNode problem = ReadinessVerdicts.worstProblem(member);
+      if (!member.path("reachable").asBoolean()) {
+        faults.add(name + " is unreachable.");
+      } else if (ReadinessVerdicts.isInMaintenance(member)) {
+        faults.add(name + " is in maintenance mode.");
+      } else if (!problem.isMissingNode()) {
+        faults.add(fault(name, leads, member.path("witness").asBoolean(), problem));
+      } else if (!leads && ReadinessVerdicts.word(member).equals("ready")) {
+        ready.add(name);
+      }
+    }
+    List<String> sentences = new ArrayList<>(faults.stream().limit(MAX_MEMBERS).toList());
+    if (faults.isEmpty()) {
+      sentences.add("This member has warnings that need attention.");
+    }
+    if (Verdicts.spareMembers(status) <= 0) {
+      sentences.add("The cluster may not survive another failure.");
+    } else if (!ready.isEmpty()) {
+      sentences.add("Ready to take over: " + Verdicts.names(ready) + ".");
+    }
+    sentences.add("See the warnings below.");
+    return String.join(" ", sentences);
+  }
+
+  private static String fault(String name, boolean leads, boolean witness, JsonNode problem) {
+    String subject = problem.path("subject").asText();
+    if (witness || subject.equals(MemberReadiness.CLUSTER)) {
+      return name + " reports a fault.";
+    }
+    if (!leads) {
+      return "A failover to " + name + " would " + ReadinessVerdicts.effect(problem) + ".";
+    }
+    return "The leader "
+        + name
+        + switch (problem.path("impact").asText()) {
+          case "delay" -> " is still catching up.";
+          case "outage" -> " is not ready, so client requests may fail.";
+          case "not-replicated" -> " serves clients, but does not replicate all changes.";
+          default -> " is not ready and may " + ReadinessVerdicts.effect(problem) + ".";
+        };
+  }
+}
