@@ -29,7 +29,7 @@ make_archive() {
   else
     # Not tried again with this Java.
     rm -f "$archive"
-    echo "ssyncd: $java makes no archive of classes; $1 starts slower without:" >&2
+    echo "ssyncd: $java could not create a class data archive, so $1 will start more slowly. Java reported:" >&2
     tail -n 5 "$work/log" >&2
     status=1
   fi

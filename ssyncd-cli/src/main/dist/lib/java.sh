@@ -8,13 +8,13 @@ min_java=17
 if [ -n "${JAVA_HOME:-}" ]; then
   java=$JAVA_HOME/bin/java
   if [ ! -x "$java" ]; then
-    echo "${0##*/}: JAVA_HOME=$JAVA_HOME holds no bin/java" >&2
+    echo "${0##*/}: JAVA_HOME is $JAVA_HOME, which has no bin/java; correct or unset JAVA_HOME" >&2
     exit 78
   fi
 elif java=$(command -v java); then
   :
 else
-  echo "${0##*/}: no java: set JAVA_HOME or put java (at least $min_java) on the PATH" >&2
+  echo "${0##*/}: Java was not found; install Java $min_java or later, and add it to PATH or set JAVA_HOME" >&2
   exit 78
 fi
 
@@ -35,7 +35,7 @@ if [ -r "$java_release" ]; then
   done <"$java_release"
 fi
 if [ -n "$java_major" ] && [ "$java_major" -lt "$min_java" ]; then
-  echo "${0##*/}: $java is Java $java_major, ssyncd needs at least $min_java" >&2
+  echo "${0##*/}: $java is Java $java_major, but ssyncd needs at least $min_java" >&2
   exit 78
 fi
 

@@ -1,6 +1,5 @@
 package io.ssyncd.daemon;
 
-import com.typesafe.config.ConfigUtil;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.ControlSockets;
 import io.ssyncd.daemon.control.Exit;
@@ -14,6 +13,8 @@ import io.ssyncd.daemon.metrics.FollowedCollector;
 import io.ssyncd.daemon.metrics.HooksCollector;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.daemon.settings.ReloadableKeys;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.systemd.NodeReport;
 import io.ssyncd.daemon.systemd.Systemd;
@@ -29,8 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -114,7 +113,7 @@ final class Daemon {
       node.show(legacy);
       node.show(control);
       node.show(files);
-      systemd.tell(() -> new Systemd.Report(false, true, "reading its log"));
+      systemd.tell(() -> new Systemd.Report(false, true, "Replaying the Raft log"));
       node.start();
       for (ServicePart part : parts.all()) {
         node.show(part);
@@ -130,13 +129,11 @@ final class Daemon {
         beside = ProcessName.beside(System.getProperty("os.version"), link);
       }
       reload
-          .with("hooks\\..*", (next, changed) -> hooks.exchange(next.hooks()))
+          .with(ReloadableKeys.HOOKS, (next, changed) -> hooks.exchange(next.hooks()))
+          .with(ReloadableKeys.CONTROL, (next, changed) -> control.exchange(next.control()))
+          .with(ReloadableKeys.METRICS, (next, changed) -> serveMetrics(node, hooks, legacy, parts))
           .with(
-              "control\\.(mode|group|viewers|secrets)",
-              (next, changed) -> control.exchange(next.control()))
-          .with("metrics\\.listen", (next, changed) -> serveMetrics(node, hooks, legacy, parts))
-          .with(
-              "(follower|cluster\\.members|" + kinds(settings) + ")\\..*",
+              ReloadableKeys.node(),
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ChangedFeeds(changed)));
       synchronized (this) {
@@ -145,7 +142,8 @@ final class Daemon {
       control.start();
       legacy.begin();
       String name = settings.node().name();
-      log.info("{} runs; control socket {}", name, settings.control().socket());
+      log.info(
+          "Member {} has started. Its control socket is {}.", name, settings.control().socket());
       systemd.tell(NodeReport.of(node));
       CompletableFuture<String> halted = node.halted();
       Object unused = CompletableFuture.anyOf(end, halted).get();
@@ -156,7 +154,7 @@ final class Daemon {
       }
       closeMetrics();
       if (!end.isDone()) {
-        log.error("{} halted: {}", name, halted.join());
+        log.error("Member {} stopped because of an error: {}", name, halted.join());
       }
       return !end.isDone() && low;
     } catch (ExecutionException e) {
@@ -174,23 +172,20 @@ final class Daemon {
     files.exchange(next);
   }
 
-  /** Of the sets that run here; a new one, or another place for one, needs a restart. */
+  /** Registers the file sets that exist now. A new file set, or a new path, needs a restart. */
   private void takeNews(ReloadVerb reload, FilesPart sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
-      if (set.isHeldBy(log.member(), log.self().witness())) {
-        reload.with(
-            Pattern.quote(ConfigUtil.joinPath("files", "sets", set.name()))
-                + "\\.(check|reload|collect|only|exclude|settle|keep)",
-            (next, changed) -> sets.exchange(set, next.files().orElse(List.of())));
-      }
+      boolean held = set.isHeldBy(log.member(), log.self().witness());
+      reload.with(
+          ReloadableKeys.fileSet(set.name()),
+          (next, changed) -> {
+            // A member that does not hold the file set has nothing to apply, and needs no restart.
+            if (held) {
+              sets.exchange(set, next.files().orElse(List.of()));
+            }
+          });
     }
-  }
-
-  private static String kinds(Settings settings) {
-    return settings.kinds().stream()
-        .map(each -> each.kind().word())
-        .collect(Collectors.joining("|"));
   }
 
   private ControlSockets control(
@@ -218,7 +213,8 @@ final class Daemon {
     closeMetrics();
     metrics = metrics(node, hooks, legacy, parts);
     if (metrics == null && settings.metrics().isPresent()) {
-      throw new IOException("no metrics there; the daemon's log says why");
+      throw new IOException(
+          "the metrics server cannot listen on that address; see the daemon's log");
     }
   }
 
@@ -250,10 +246,14 @@ final class Daemon {
               node::counters,
               node::logFigures,
               collectors.toArray(MultiCollector[]::new));
-      log.info("metrics at port {}", server.port());
+      log.info("Serving metrics and the status page on port {}.", server.port());
       return server;
     } catch (IOException e) {
-      log.warn("no metrics: metrics.listen {}: {}", settings.metrics().get(), e.toString());
+      log.warn(
+          "Metrics and the status page are unavailable, because the daemon cannot listen on {}"
+              + " (metrics.listen): {}",
+          settings.metrics().get(),
+          ErrorText.of(e));
       return null;
     }
   }

@@ -10,9 +10,10 @@ import picocli.CommandLine.Command;
     name = "demo",
     mixinStandardHelpOptions = true,
     description = {
-      "Three nodes in this process: kills the leader, and shows its sessions elsewhere.",
-      "Each has a Pound of its own (a stand-in) and generated traffic. Takes half a minute at"
-          + " most, needs no root, leaves nothing behind."
+      "Demonstrates a failover with three members inside one process.",
+      "Each member has a simulated Pound. The demo generates traffic, kills the leader and counts"
+          + " the sticky sessions that survive. It takes at most 30 seconds, does not need root,"
+          + " and removes its files."
     })
 final class DemoCommand implements Callable<Integer> {
   @Override

@@ -56,8 +56,8 @@ final class DiskWait {
     long bytes = free();
     why =
         String.format(
-            "waiting for room: %s; this node takes no part, and starts by itself once %d MiB are"
-                + " free",
+            "Waiting for free disk space: %s. This member stays out of the cluster, and rejoins"
+                + " automatically when %d MiB are free.",
             space.text(bytes), enough / (1024 * 1024) + 1);
     return bytes < enough;
   }
@@ -67,7 +67,7 @@ final class DiskWait {
     try {
       return space.look().bytes();
     } catch (IOException e) {
-      log.warn("the free space below {} cannot be seen", space.directory(), e);
+      log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
       return Long.MAX_VALUE;
     }
   }

@@ -9,6 +9,7 @@ import io.ssyncd.daemon.pair.Background;
 import io.ssyncd.daemon.pair.PairOptions;
 import io.ssyncd.daemon.pair.PairStart;
 import io.ssyncd.daemon.pair.StartRefused;
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -22,6 +23,7 @@ import java.net.UnknownHostException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -32,6 +34,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
@@ -41,23 +44,37 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     versionProvider = Version.class,
     sortOptions = false,
+    customSynopsis = {
+      "ssyncd [--config FILE] [--check | -d [--log-file FILE]]",
+      "       ssyncd (-M | -B -a IP) [-d] [PAIR MODE OPTION...]",
+      "       ssyncd COMMAND [ARGUMENT...]"
+    },
+    commandListHeading = "%nCommands:%n",
     description = {
-      "Keeps the session persistence of a load-balancer cluster alive when a balancer dies.",
+      "Replicates sticky sessions, file sets and datasets between load balancers, so that they"
+          + " survive a failover.",
       ""
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncd --check --config /etc/ssyncd/ssyncd.conf   what is wrong with the file",
-      "  ssyncd --config /etc/ssyncd/ssyncd.conf           run, in the foreground",
-      "  ssyncd demo                                       see it work, without root",
-      "  ssyncd tls init --cluster prod --member lb1 ...   certificates for the members",
-      "  ssyncd -d -M -p 9999                              a pair without a file",
-      "  ssyncd -d -B -p 9999 -a 10.0.0.1                  and the other",
+      "  ssyncd --check --config /etc/ssyncd/ssyncd.conf   validate the configuration",
+      "  ssyncd --config /etc/ssyncd/ssyncd.conf           run in the foreground",
+      "  ssyncd demo                                       demonstrate a failover",
+      "  ssyncd tls init --cluster prod --member lb1 ...   create TLS certificates",
+      "  ssyncd -d -M -p 9999                              pair mode: start the master",
+      "  ssyncd -d -B -p 9999 -a 10.0.0.1                  pair mode: start the backup",
       "",
-      "Exit codes: 0 stopped as asked, or with -d: it runs; 64 usage, 70 a bug,",
-      "75 not now: the member's address is not this host's yet, or another daemon has it,",
-      "the data directory or the control socket; 78 configuration."
+      "Exit codes:",
+      "  0   Stopped on request; with -d, started successfully.",
+      "  64  The command line is invalid.",
+      "  70  An internal error occurred.",
+      "  75  A temporary failure occurred; retry later.",
+      "  78  The configuration is invalid.",
+      "",
+      "Exit code 75 means, for example, that this host does not have the member's IP",
+      "address yet, or that another daemon is using the port, the data directory or",
+      "the control socket."
     })
 public final class Main implements Callable<Integer> {
   private static final String USUAL_CONFIG = "/etc/ssyncd/ssyncd.conf";
@@ -65,24 +82,26 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = {"-c", "--config"},
       paramLabel = "FILE",
-      description = "The configuration file (" + USUAL_CONFIG + ").")
+      description = "Read the configuration from FILE (default: " + USUAL_CONFIG + ").")
   private @Nullable Path config;
 
   @Option(
       names = "--check",
-      description = "Check the configuration file against this host, and run nothing.")
+      description = "Validate the configuration file on this host, then exit.")
   private boolean check;
 
   @Option(
       names = {"-d", "--daemon"},
-      description = "In the background: returns once the control socket answers, or says why not.")
+      description =
+          "Run in the background. The command returns when the daemon responds on its control"
+              + " socket, or prints why the start failed.")
   private boolean background;
 
   @Option(
       names = "--log-file",
       paramLabel = "FILE",
       defaultValue = "/var/log/ssyncd/ssyncd.log",
-      description = "Where it logs with -d (${DEFAULT-VALUE}).")
+      description = "With -d, write the log to FILE (default: ${DEFAULT-VALUE}).")
   private Path logFile = Path.of("");
 
   @Mixin private PairOptions pair = new PairOptions();
@@ -100,7 +119,7 @@ public final class Main implements Callable<Integer> {
     CommandLine line = commandLine();
     line.setExecutionExceptionHandler(
         (e, commandLine, result) -> {
-          log().error("the daemon failed with an unexpected error", e);
+          log().error("The daemon is exiting because of an internal error.", e);
           return Exit.INTERNAL;
         });
     System.exit(line.execute(args));
@@ -114,7 +133,27 @@ public final class Main implements Callable<Integer> {
     line.setExpandAtFiles(false); // an error would show a file that @FILE names
     line.setParameterExceptionHandler(new Complaint());
     usage(line);
+    line.getHelpSectionMap()
+        .put(CommandLine.Model.UsageMessageSpec.SECTION_KEY_OPTION_LIST, Main::optionList);
     return line;
+  }
+
+  /** The options that apply only in pair mode. */
+  public static List<OptionSpec> pairOptions(CommandSpec daemon) {
+    return Objects.requireNonNull(daemon.mixins().get("pair")).options();
+  }
+
+  /** The options that apply with a configuration file too. */
+  public static List<OptionSpec> generalOptions(CommandSpec daemon) {
+    List<OptionSpec> pair = pairOptions(daemon);
+    return daemon.options().stream().filter(option -> !pair.contains(option)).toList();
+  }
+
+  private static String optionList(CommandLine.Help help) {
+    return help.optionListExcludingGroups(generalOptions(help.commandSpec()))
+        + help.createHeading(
+            "%nPair mode (two members, no configuration file, flags of the C++ ssyncd):%n")
+        + help.optionListExcludingGroups(pairOptions(help.commandSpec()));
   }
 
   private static void usage(CommandLine line) {
@@ -126,10 +165,12 @@ public final class Main implements Callable<Integer> {
   public Integer call() throws InterruptedException {
     boolean wanted = pair.wanted();
     if (wanted && (config != null || check)) {
-      throw pair.wrong("-M and -B are for a pair without a file, which --config would name");
+      throw pair.wrong(
+          "-M and -B select pair mode, which has no configuration file, so they cannot be combined"
+              + " with --config or --check");
     }
     if (background && check) {
-      throw pair.wrong("-d runs the daemon, --check does not");
+      throw pair.wrong("-d cannot be combined with --check");
     }
     return wanted ? pair() : file(config == null ? Path.of(USUAL_CONFIG) : config);
   }
@@ -213,7 +254,7 @@ public final class Main implements Callable<Integer> {
           mayPass(e) || mayPass(e.getCause()) || DiskErrors.isCauseOf(e)
               ? Exit.TRY_AGAIN
               : Exit.CONFIGURATION,
-          settings.node().name() + " does not start: " + e.getMessage());
+          "Member " + settings.node().name() + " cannot start: " + ErrorText.of(e));
     }
   }
 

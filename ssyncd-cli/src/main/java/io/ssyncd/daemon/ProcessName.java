@@ -1,5 +1,6 @@
 package io.ssyncd.daemon;
 
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -37,12 +38,12 @@ public final class ProcessName {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > MAX_BYTES) {
       throw new IllegalArgumentException(
-          "process name '" + name + "' is not of 1 to " + MAX_BYTES + " bytes");
+          "the process name '" + name + "' must have 1 to " + MAX_BYTES + " bytes");
     }
     try {
       Files.write(COMM, bytes);
     } catch (IOException e) {
-      log.debug("the process is not named {}: {}", name, e.toString());
+      log.debug("Cannot set the process name to {}: {}", name, ErrorText.of(e));
     }
   }
 
@@ -75,8 +76,9 @@ public final class ProcessName {
           .start();
     } catch (IOException e) {
       log.warn(
-          "Linux {} does not tell keepalived that this daemon runs, and no process could: reload"
-              + " keepalived if it tracks the process",
+          "keepalived may not notice that ssyncd has started: Linux {} does not report the process"
+              + " name change, and the helper process failed to start. Reload keepalived if it uses"
+              + " vrrp_track_process.",
           kernel,
           e);
       return null;

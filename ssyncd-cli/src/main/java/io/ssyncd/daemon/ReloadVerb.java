@@ -81,14 +81,21 @@ final class ReloadVerb implements Verb {
   @Override
   public synchronized void answer(ObjectNode request, Reply reply) throws IOException {
     if (file == null) {
-      reply.error(Exit.CONFIGURATION, "this daemon was started without a configuration file");
+      reply.error(
+          Exit.CONFIGURATION,
+          "there is nothing to reload, because the daemon was started without a configuration"
+              + " file");
       return;
     }
     try {
       ObjectNode result = take(SettingsFile.read(file));
       reply.result(result.path("failed").isEmpty() ? Exit.OK : Exit.REFUSED, result);
     } catch (SettingsException e) {
-      reply.error(Exit.CONFIGURATION, "nothing has changed\n" + String.join("\n", e.problems()));
+      reply.error(
+          Exit.CONFIGURATION,
+          "the configuration file is invalid, so the daemon keeps its current settings. Fix the"
+              + " file now, because the daemon cannot restart with it.\n"
+              + String.join("\n", e.problems()));
     }
   }
 
@@ -114,8 +121,12 @@ final class ReloadVerb implements Verb {
         });
     taken.forEach(key -> remember(key, next.values().get(key)));
     failed.removeAll(taken);
-    log.info("{} was read again; new: {}; at a restart: {}", file, taken, restart);
-    failures.forEach(failure -> log.warn("not taken: {}", failure));
+    log.info(
+        "Reloaded {}. Settings applied: {}. Settings that need a restart: {}.",
+        file,
+        taken,
+        restart);
+    failures.forEach(failure -> log.warn("The reload could not apply {}", failure));
     next.warnings().forEach(warning -> log.warn("{}: {}", warning.code(), warning.text()));
     ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
     list(result, "taken", taken);

@@ -97,7 +97,7 @@ final class TrustedFiles implements StatusPart {
                   ways.computeIfAbsent(way.text(), text -> new ArrayList<>()).add(name);
                 }
               } catch (IOException | InvalidPathException e) {
-                log.debug("who can change {} cannot be seen", file, e);
+                log.debug("Cannot check which users can modify {}.", file, e);
               }
             });
     List<Warning> warnings = new ArrayList<>();
@@ -112,7 +112,7 @@ final class TrustedFiles implements StatusPart {
   private Map<String, Object> files() {
     Map<String, Object> files = new TreeMap<>();
     if (config != null) {
-      files.put("this configuration", config);
+      files.put("the configuration file", config);
     }
     files.put("data-dir", settings.node().dataDirectory());
     settings.hooks().commands().forEach((on, run) -> files.put("hooks." + on.word(), run.get(0)));

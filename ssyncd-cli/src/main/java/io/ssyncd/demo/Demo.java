@@ -60,7 +60,7 @@ public final class Demo {
     try {
       return run(directory, nodes);
     } catch (LogRefusedException | PoundCfgException e) {
-      out.println("the demo cannot run here: " + e.getMessage());
+      out.println("The demo cannot run on this machine: " + e.getMessage());
       return 1;
     } finally {
       Stream<CompletableFuture<Void>> closing =
@@ -72,7 +72,7 @@ public final class Demo {
 
   private int run(Path directory, List<DemoNode> nodes)
       throws IOException, InterruptedException, LogRefusedException, PoundCfgException {
-    out.println("three balancers on this machine, each with a Pound (a stand-in) of its own");
+    out.println("Starting three balancers on this machine, each with a simulated Pound.");
     Farm farm = Farm.ofSpec(FARM, "3x600,2x600/2x600");
     Path poundCfg = directory.resolve("shop.cfg");
     Files.writeString(poundCfg, PoundCfgWriter.write(farm));
@@ -85,11 +85,16 @@ public final class Demo {
     }
     Optional<DemoNode> first = await(() -> collecting(nodes));
     if (first.isEmpty()) {
-      out.println("no master within " + PATIENCE.toSeconds() + " s: is this machine very busy?");
+      out.println(
+          "No leader was elected within "
+              + PATIENCE.toSeconds()
+              + " s. This machine may be overloaded; try again.");
       return 1;
     }
     DemoNode master = first.get();
-    out.printf("%s is the master; customers come to its Pound%n%n", master.name());
+    out.printf(
+        "%s is the leader. Clients are now creating sticky sessions in its Pound.%n%n",
+        master.name());
     traffic(master, nodes);
     return killAndCompare(master, nodes);
   }
@@ -105,7 +110,8 @@ public final class Demo {
               .map(node -> String.format("%s %,d", node.name(), node.sessions()))
               .collect(Collectors.joining(", "));
       out.printf(
-          "%2d s  in the master's Pound %,d; held by %s%n", second, master.pound().count(), held);
+          "%2d s  sessions in the leader's Pound: %,d; replicated: %s%n",
+          second, master.pound().count(), held);
     }
   }
 
@@ -117,11 +123,11 @@ public final class Demo {
         master.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();
     master.die();
-    out.printf("%nkilled %s, its node and its Pound at once%n", master.name());
+    out.printf("%nKilled the leader %s and its Pound.%n", master.name());
 
     Optional<DemoNode> next = await(() -> collecting(others));
     if (next.isEmpty()) {
-      out.println("no new master within " + PATIENCE.toSeconds() + " s");
+      out.println("No new leader was elected within " + PATIENCE.toSeconds() + " s.");
       return 1;
     }
     long tookMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killed);
@@ -136,14 +142,14 @@ public final class Demo {
     }
     long kept = atDeath.stream().map(Session::line).filter(there::contains).count();
     out.printf(
-        "%s is the master now: %,d of %,d sessions are in its Pound, %,d ms after the kill%n",
+        "%s is the new leader. Its Pound has %,d of %,d sessions, %,d ms after the kill.%n",
         heir.name(), kept, atDeath.size(), tookMs);
     if (kept < atDeath.size()) {
       out.printf(
-          "the other %,d came in its last moment, and were not acknowledged yet%n",
+          "The other %,d sessions were created just before the kill and were not yet committed.%n",
           atDeath.size() - kept);
     }
-    out.printf("of what the cluster had acknowledged, %,d were lost%n", lost);
+    out.printf("Committed sessions lost: %,d%n", lost);
     if (lost > 0) {
       heir.node().status().warnings().forEach(warning -> out.println(warning.text()));
     }

@@ -29,7 +29,11 @@ final class CommandPage {
 
   /** The options that every subcommand takes as well. */
   CommandPage globalOptions(CommandSpec command) {
-    command.options().forEach(this::option);
+    return options(command.options());
+  }
+
+  CommandPage options(List<OptionSpec> options) {
+    options.forEach(this::option);
     return this;
   }
 
@@ -138,7 +142,7 @@ final class CommandPage {
   }
 
   private static String description(ArgSpec argument) {
-    String text = String.join(" ", argument.description());
+    String text = String.join(" ", argument.description()).replace("%%", "%");
     String fallback = argument.defaultValue();
     return text.replace("${DEFAULT-VALUE}", fallback == null ? "" : usual(fallback));
   }

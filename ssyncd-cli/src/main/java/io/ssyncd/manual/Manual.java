@@ -20,13 +20,14 @@ public final class Manual {
   private static final List<String> ENVIRONMENT =
       List.of(
           "SSYNCD_SOCKET",
-          "The daemon's control socket, where --socket does not name it.",
+          "The daemon's control socket, unless --socket is given.",
           "NO_COLOR",
-          "If it is set, nothing is coloured; nor is it where no terminal shows it.",
+          "If this variable is set, output is not coloured. Output that does not go to a terminal"
+              + " is never coloured.",
           "JAVA_HOME",
-          "The Java to run with; else the one on the PATH.",
+          "The Java installation to use. The default is the java on PATH.",
           "SSYNCDCTL_JAVA_OPTS",
-          "More flags for it.");
+          "Additional options for the Java virtual machine.");
 
   private final String date;
   private final String version = new Version().getVersion()[0];
@@ -65,17 +66,18 @@ public final class Manual {
 
   private String tool(CommandLine line) {
     Troff page = new Troff("ssyncdctl", 1, date, version);
-    page.section("NAME").text("ssyncdctl - asks and tells the ssyncd of this host");
-    page.section("SYNOPSIS").text("ssyncdctl [--socket PATH] [-o text|json] VERB [ARGUMENT...]");
+    page.section("NAME").text("ssyncdctl - inspect and control the ssyncd on this host");
+    page.section("SYNOPSIS").text("ssyncdctl [--socket PATH] [-o text|json] COMMAND [ARGUMENT...]");
     page.section("DESCRIPTION");
-    page.text("Asks the ssyncd of this host through its control socket, and prints the answer.");
     page.text(
-        "Errors and reports go to standard error. ssyncdctl VERB --help says the same of one");
-    page.text("verb. A verb that would lose something asks first where somebody types.");
+        "Sends a command to the ssyncd on this host through its control socket, and prints the"
+            + " response. Errors and progress reports go to standard error. In a terminal,"
+            + " destructive commands ask for confirmation. ssyncdctl COMMAND --help describes a"
+            + " single command.");
     CommandPage commands = new CommandPage(page);
     page.section("OPTIONS");
     commands.globalOptions(line.getCommandSpec());
-    page.section("VERBS");
+    page.section("COMMANDS");
     Map<String, CommandLine> verbs = CommandPage.byName(line);
     io.ssyncd.ctl.Main.topics()
         .forEach(
@@ -89,7 +91,7 @@ public final class Manual {
               }
             });
     page.section("EXAMPLES AND EXIT STATUS");
-    page.text("Examples of a verb are with it.");
+    page.text("Further examples are listed under each command above.");
     commands.footer(line.getCommandSpec());
     page.section("ENVIRONMENT");
     for (int i = 0; i < ENVIRONMENT.size(); i += 2) {
@@ -102,53 +104,63 @@ public final class Manual {
 
   private String daemon(CommandLine line) {
     Troff page = new Troff("ssyncd", 8, date, version);
-    page.section("NAME")
-        .text("ssyncd - keeps the session persistence of load balancers alive when one dies");
+    page.section("NAME").text("ssyncd - replicate sticky sessions between load balancers");
     page.section("SYNOPSIS").text("ssyncd [OPTION...]");
-    page.paragraph("ssyncd VERB [ARGUMENT...]");
+    page.paragraph("ssyncd COMMAND [ARGUMENT...]");
     page.section("DESCRIPTION");
-    page.text("Replicates the HTTP sessions of Pound, the entries of xt_recent tables and the");
-    page.text("elements of nftables maps among two or more balancers, through a Raft log. The");
-    page.text("leader collects them; whoever takes");
     page.text(
-        "over writes them into its own Pound and kernel. It runs in the foreground, and logs");
-    page.text("to standard error. ssyncdctl(1) asks and tells it.");
+        "ssyncd replicates sticky sessions between load balancers through a Raft log. It supports"
+            + " Pound's HTTP sessions, xt_recent tables and nftables maps. The leader reads new"
+            + " sessions from its Pound and kernel. The other balancers write them to their own, so"
+            + " that clients keep their backends after a failover. ssyncd can also replicate"
+            + " directories (file sets) and ZFS or btrfs datasets.");
+    page.paragraph(
+        "By default, the daemon runs in the foreground and logs to standard error. Use ssyncdctl(1)"
+            + " to inspect and control it.");
     CommandPage commands = new CommandPage(page);
     page.section("OPTIONS");
-    commands.globalOptions(line.getCommandSpec());
-    page.section("VERBS");
+    commands.options(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
+    page.section("PAIR MODE OPTIONS");
+    page.text(
+        "Pair mode runs two members without a configuration file, and accepts the flags of the C++"
+            + " ssyncd.");
+    commands.options(io.ssyncd.daemon.Main.pairOptions(line.getCommandSpec()));
+    page.section("COMMANDS");
     line.getSubcommands().values().forEach(commands::verb);
     page.section("EXAMPLES AND EXIT STATUS");
-    page.text("How it is started, and what it ends with.");
+    page.text("The following examples show the usual ways to start ssyncd.");
     commands.footer(line.getCommandSpec());
     page.section("FILES");
-    page.term("/etc/ssyncd/ssyncd.conf").text("The configuration, see ssyncd.conf(5).");
+    page.term("/etc/ssyncd/ssyncd.conf").text("The configuration file; see ssyncd.conf(5).");
     page.term("/var/lib/ssyncd")
-        .text("The log and its snapshots, with session keys: closed to other users.");
+        .text(
+            "The Raft log and its snapshots. They contain session keys, so only the daemon's user"
+                + " can read them.");
     page.term("/run/ssyncd/ssyncd.sock").text("The control socket.");
     return page.section("SEE ALSO").text("ssyncdctl(1), ssyncd.conf(5)").toString();
   }
 
   private String settings() {
     Troff page = new Troff("ssyncd.conf", 5, date, version);
-    page.section("NAME").text("ssyncd.conf - configuration of ssyncd");
+    page.section("NAME").text("ssyncd.conf - configuration file of ssyncd");
     page.section("DESCRIPTION");
-    page.text(
-        "One file in HOCON, a JSON that people can write, with one object ssyncd; the same on");
-    page.text(
-        "all members but for node. Unknown keys are errors. ssyncd --check names what is wrong");
-    page.text("with file, line and key. Words in capitals below stand for names of yours.");
+    page.text("This page describes every key of the configuration file of ssyncd(8).");
+    ConfigurationPage.INTRODUCTION.forEach(text -> page.paragraph(text.replace("`", "")));
+    page.section("EXAMPLE").text(ConfigurationPage.EXAMPLE_TITLE);
+    page.verbatim(ConfigurationPage.EXAMPLE.lines().toList());
     page.section("KEYS");
     String before = "";
     for (Setting setting : SettingsReference.all()) {
-      String group = setting.path().contains(".") ? setting.path().replaceFirst("\\..*", "") : "";
+      String group = setting.section();
       if (!group.equals(before)) {
         page.subsection(group);
         before = group;
       }
       page.term(setting.path()).text(setting.meaning()).continued(setting.form());
+      page.text(
+          setting.reloadable() ? "Applied by ssyncdctl reload." : "A change needs a restart.");
     }
-    page.section("FILES").term("/etc/ssyncd/ssyncd.conf").text("Where it is looked for.");
+    page.section("FILES").term("/etc/ssyncd/ssyncd.conf").text("The default configuration file.");
     return page.section("SEE ALSO").text("ssyncd(8), ssyncdctl(1)").toString();
   }
 }

@@ -92,7 +92,7 @@ class ReloadVerbTest {
     Answer answer = reload();
     assertThat(answer.exit).isEqualTo(Exit.CONFIGURATION);
     assertThat(answer.error)
-        .startsWith("nothing has changed\n" + file + ":5: ")
+        .contains("\n" + file + ":5: ")
         .contains("promotion.gaet is unknown; did you mean gate?");
     assertThat(read).isEmpty();
     assertThat(hooks).isEmpty();

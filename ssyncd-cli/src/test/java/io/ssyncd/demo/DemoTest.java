@@ -16,8 +16,8 @@ class DemoTest {
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     int status = new Demo(new PrintStream(said, true, StandardCharsets.UTF_8)).run();
     assertThat(said.toString(StandardCharsets.UTF_8))
-        .containsPattern("is the master now: ([\\d.,]+) of \\1 sessions are in its Pound")
-        .contains("of what the cluster had acknowledged, 0 were lost");
+        .containsPattern("Its Pound has ([\\d.,]+) of \\1 sessions")
+        .contains("lost: 0");
     assertThat(status).isZero();
   }
 }

@@ -81,7 +81,7 @@ class FullDiskTest {
         .contains("takes no part in its cluster")
         .contains("the disk of " + data)
         .contains("the bound is " + BOUND_MIB + " MiB")
-        .contains("starts by itself");
+        .contains("rejoins automatically");
   }
 
   private Path fillTo(int mebibytes) throws IOException {

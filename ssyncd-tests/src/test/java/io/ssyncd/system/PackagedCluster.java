@@ -231,7 +231,7 @@ final class PackagedCluster implements AutoCloseable {
     assertThat(host.run("systemctl is-enabled ssyncd").out()).isEqualTo("disabled\n");
     Command.Result check = host.run("ssyncd --check");
     assertThat(check.exit()).isEqualTo(CONFIGURATION);
-    assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "node is none of cluster.members");
+    assertThat(check.err()).contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");
   }
 
   /** Made when the package was, of what it brought. */

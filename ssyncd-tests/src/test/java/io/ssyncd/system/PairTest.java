@@ -26,7 +26,7 @@ class PairTest {
     try (PairHost master = PairHost.here(dir.resolve("a"));
         PairHost backup = PairHost.here(dir.resolve("b"))) {
       Command.Result early = backup.start("--backup", "-a", a, "--bind", b).ok();
-      assertThat(early.err()).contains("waiting for the master at " + a + ":7777");
+      assertThat(early.err()).contains("for the master at " + a + ":7777");
       assertThat(backup.ctl("show", "mode").ok().out()).isEqualTo("backup\n");
       assertThat(backup.ctl("write", "http").exit()).isEqualTo(75);
       assertThat(backup.ctl("status").exit()).isEqualTo(2);
@@ -80,7 +80,7 @@ class PairTest {
     Command.Result usage =
         Command.run(List.of(Distribution.built().ssyncd().toString(), "-p", "9999"));
     assertThat(usage.exit()).isEqualTo(64);
-    assertThat(usage.err()).contains("-p goes with -M or -B");
+    assertThat(usage.err()).contains("-p", "(-M or -B)");
 
     Path absent = dir.resolve("absent.conf");
     Command.Result file = host.run("ssyncd", "-d", "--config", absent.toString());

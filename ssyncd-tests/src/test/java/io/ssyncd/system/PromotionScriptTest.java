@@ -112,7 +112,7 @@ class PromotionScriptTest {
       Command.Result refused = first.start("-B", "-p", "9999", "-a", "10.213.0.2");
       assertThat(refused.exit()).isEqualTo(78);
       assertThat(refused.err())
-          .contains("the master at 10.213.0.2:9999 leads " + after.path("cluster").asText())
+          .contains("master at 10.213.0.2:9999", "leads cluster " + after.path("cluster").asText())
           .contains("mv /var/lib/ssyncd /var/lib/ssyncd." + before.path("cluster").asText())
           .contains("ssyncd -d -B -a 10.213.0.2 -p 9999 --key-file " + key);
       first.run("mv", "/var/lib/ssyncd", "/var/lib/ssyncd.old").ok();

@@ -95,7 +95,7 @@ class RefusedStartTest {
     Files.createDirectories(member.control());
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains("control socket " + member.control() + " is a directory");
+    assertThat(member.output()).contains(member.control() + " is a directory");
   }
 
   @Test
@@ -170,7 +170,7 @@ class RefusedStartTest {
 
       assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
     }
-    assertThat(member.output()).contains(member.control() + " is served by a living daemon");
+    assertThat(member.output()).contains(member.control() + " is in use");
   }
 
   @Test

@@ -64,7 +64,7 @@ class ReloadTest {
       Command.Result refused = next.ctl("reload");
       assertThat(refused.exit()).isEqualTo(78);
       assertThat(refused.err())
-          .contains("nothing has changed", "ssyncd.conf:", "promotion.deadline");
+          .contains("keeps its current settings", "ssyncd.conf:", "promotion.deadline");
     }
   }
 

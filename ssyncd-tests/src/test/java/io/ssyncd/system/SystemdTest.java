@@ -37,7 +37,8 @@ class SystemdTest {
 
       cluster.start("lb2", "lb3");
       Member leader = cluster.awaitLeader();
-      String does = leader == lonely ? "leads: INGESTING" : "follows " + leader.name();
+      String does =
+          leader == lonely ? "Leader, in state INGESTING" : "Follower of " + leader.name();
       assertThat(systemd.until("STATUS=" + does)).doesNotContain("READY=1");
 
       assertThat(lonely.stop()).isIn(0, 143);

@@ -294,7 +294,7 @@ class ToolTest {
     cluster.awaitThat("the leader misses it", () -> leader.warns("member-unreachable"));
     Command.Result refused = leader.ctl("drain");
     assertThat(refused.exit()).as("%s", refused).isEqualTo(75);
-    assertThat(refused.err()).contains("nothing could be committed", "--force");
+    assertThat(refused.err()).contains("break the quorum", "--force");
     assertThat(leader.alive()).isTrue();
 
     third.start();
@@ -311,7 +311,7 @@ class ToolTest {
     cluster.awaitThat("it misses who was drained", () -> left.warns("member-unreachable"));
     JsonNode forced = json(left.ctl("-o", "json", "drain", "--force"));
     JsonSchema.of("drain").check(forced);
-    assertThat(forced.path("forced").asText()).contains("nothing could be committed");
+    assertThat(forced.path("forced").asText()).contains("break the quorum");
     assertThat(left.daemon().awaitExit()).isZero();
   }
 }

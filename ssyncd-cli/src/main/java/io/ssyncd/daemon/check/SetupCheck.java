@@ -52,7 +52,10 @@ public final class SetupCheck {
     }
     String role;
     if (subjects.isEmpty()) {
-      role = witness ? "is a witness and only votes" : "enables nothing in this file";
+      role =
+          witness
+              ? "is a witness and only votes"
+              : "has nothing to replicate in this configuration";
     } else {
       role = (witness ? "is a witness and " : "") + "will replicate " + String.join(", ", subjects);
     }

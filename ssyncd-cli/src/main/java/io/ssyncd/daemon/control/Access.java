@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
@@ -26,7 +27,7 @@ public record Access(String user, Role role) {
   static final Access NOBODY = new Access("nobody", Role.VIEWERS);
 
   /** Who may see secrets, in words. */
-  static final String SEE_SECRETS = "root, the daemon's user and the group control.secrets";
+  static final String SEE_SECRETS = "root, the daemon's user and the group in control.secrets";
 
   private static final Logger log = LoggerFactory.getLogger(Access.class);
 
@@ -58,7 +59,11 @@ public record Access(String user, Role role) {
       }
       return user.equals(known);
     } catch (IOException e) {
-      log.warn("user {} has the rights of the socket alone: {}", Shown.text(name), e.toString());
+      log.warn(
+          "Cannot look up user {}, who therefore gets only the permissions of the control socket:"
+              + " {}",
+          Shown.text(name),
+          ErrorText.of(e));
       return false;
     }
   }
@@ -73,9 +78,9 @@ public record Access(String user, Role role) {
     if (new Masked(to::isSecret, SessionJson.on(to), seesSecrets(), false)
         .withholdsAny(to.table())) {
       throw new NotPermittedException(
-          "the cluster holds keys that are passwords, or may be: "
+          "some session keys in this cluster may be passwords, so only "
               + SEE_SECRETS
-              + " may add sessions to it");
+              + " may add sessions");
     }
   }
 

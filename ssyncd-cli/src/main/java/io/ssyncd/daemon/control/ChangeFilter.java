@@ -47,7 +47,8 @@ record ChangeFilter(
 
   private static String operation(String word) {
     if (!OPERATIONS.contains(word)) {
-      throw new IllegalArgumentException("put, delete, clear or restored, not " + Shown.text(word));
+      throw new IllegalArgumentException(
+          "the change type must be put, delete, clear or restored, not " + Shown.text(word));
     }
     return word;
   }

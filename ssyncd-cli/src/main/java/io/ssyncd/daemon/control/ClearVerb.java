@@ -30,7 +30,9 @@ final class ClearVerb implements Verb {
     boolean unheld = !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
     SortedMap<Scope, Integer> cleared = Wish.granted(node.clear(kind, scope));
     if (unheld && cleared.isEmpty()) {
-      reply.error(Exit.REFUSED, "neither the cluster nor this host has anything of " + scope);
+      reply.error(
+          Exit.REFUSED,
+          "there is nothing to clear: neither the cluster nor this host has records of " + scope);
       return;
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode().put("first", false);

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -79,7 +80,7 @@ final class ControlConnection implements Reply, AutoCloseable {
       waiting(false);
       asking = false;
     }
-    error(Exit.USAGE, "a request has at most " + most + " bytes");
+    error(Exit.USAGE, "the request exceeds the limit of " + most + " bytes");
     return Optional.empty();
   }
 
@@ -209,7 +210,7 @@ final class ControlConnection implements Reply, AutoCloseable {
     try {
       channel.close();
     } catch (IOException e) {
-      log.debug("closing a control connection: {}", e.toString());
+      log.debug("Cannot close a control connection: {}", ErrorText.of(e));
     }
   }
 }

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ServerSocketChannel;
@@ -139,7 +140,7 @@ public final class ControlSocket implements AutoCloseable {
           return;
         }
       } catch (IOException e) {
-        log.warn("control socket {}: a connection could not be taken: {}", path, e.toString());
+        log.warn("Cannot accept a connection on the control socket {}: {}", path, ErrorText.of(e));
         LockSupport.parkNanos(ACCEPT_PAUSE.toNanos());
       }
     }
@@ -155,14 +156,18 @@ public final class ControlSocket implements AutoCloseable {
       }
       // Meanwhile others may have gone.
       if (!room && !hasRoom() && !oneLeaves()) {
-        connection.error(Exit.TRY_AGAIN, "more than " + MAX_CONNECTIONS + " control connections");
+        connection.error(
+            Exit.TRY_AGAIN,
+            "the daemon has reached its limit of "
+                + MAX_CONNECTIONS
+                + " control connections; retry later");
         return;
       }
       JsonNode request;
       try {
         request = JSON.readTree(line.get());
       } catch (IOException e) {
-        connection.error(Exit.USAGE, "the request is not JSON");
+        connection.error(Exit.USAGE, "the request is not valid JSON");
         return;
       }
       if (request instanceof ObjectNode object) {
@@ -171,9 +176,10 @@ public final class ControlSocket implements AutoCloseable {
         connection.error(Exit.USAGE, "the request is not a JSON object");
       }
     } catch (IOException e) {
-      log.debug("control connection ended early: {}", e.toString());
+      log.debug(
+          "A control connection closed before the response was complete: {}", ErrorText.of(e));
     } catch (RuntimeException e) {
-      log.error("a control request failed with an unexpected error", e);
+      log.error("A control request failed because of an internal error.", e);
     } finally {
       open.remove(connection);
     }
@@ -186,10 +192,11 @@ public final class ControlSocket implements AutoCloseable {
     } else {
       connection.error(
           Exit.NO_PERMISSION,
-          Shown.text(verb)
-              + " is not for you: the group "
+          "permission denied: the group in "
               + role.key()
-              + " may only look; root and the group control.group may do it");
+              + " has read-only access; run "
+              + Shown.text(verb)
+              + " as root or as a user of the group in control.group");
     }
   }
 
@@ -227,11 +234,15 @@ public final class ControlSocket implements AutoCloseable {
     }
     try {
       listenAnew();
-      log.warn("control socket {} was gone: made anew", path);
+      log.warn("The control socket {} was deleted. The daemon has re-created it.", path);
     } catch (IOException e) {
       if (!e.toString().equals(lastFailure)) {
         lastFailure = e.toString();
-        log.warn("control socket {} is gone: {}", path, lastFailure);
+        log.warn(
+            "The control socket {} was deleted and cannot be re-created, so ssyncdctl cannot"
+                + " connect: {}",
+            path,
+            ErrorText.of(e));
       }
     }
   }
@@ -253,7 +264,8 @@ public final class ControlSocket implements AutoCloseable {
     }
     if (cut > 0) {
       log.warn(
-          "control clients cut off: {} that sent no whole request in {} s or read nothing in {} s",
+          "Disconnected {} control clients that sent no complete request within {} s or read no"
+              + " response for {} s.",
           cut,
           requestPatience.toSeconds(),
           patience.toSeconds());
@@ -267,7 +279,7 @@ public final class ControlSocket implements AutoCloseable {
       server.close();
       Files.deleteIfExists(path);
     } catch (IOException e) {
-      log.warn("control socket {} could not be removed: {}", path, e.toString());
+      log.warn("Cannot remove the control socket {}: {}", path, ErrorText.of(e));
     }
     reaper.shutdownNow();
     open.forEach(ControlConnection::close);

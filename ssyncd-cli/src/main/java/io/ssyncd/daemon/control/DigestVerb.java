@@ -26,7 +26,8 @@ final class DigestVerb implements Verb {
       if (e.getCause() instanceof LogUnavailableException unavailable) {
         throw unavailable;
       }
-      throw new IllegalStateException("a comparison failed", e.getCause());
+      throw new IllegalStateException(
+          "comparing the members' replicated state failed", e.getCause());
     }
   }
 }

@@ -55,8 +55,11 @@ final class DrainVerb implements Verb {
         obstacle = Optional.ofNullable(e.getMessage());
       }
     }
-    obstacle.ifPresent(why -> log.warn("drained by force: {}", why));
-    log.info("drained: {} serves", successor == null ? "nobody" : successor);
+    obstacle.ifPresent(
+        why -> log.warn("Draining with --force, although a safety check failed: {}", why));
+    log.info(
+        "Drain complete; the daemon is stopping. Serving member: {}.",
+        successor == null ? "none" : successor);
     try {
       reply.result(
           Exit.OK,
@@ -78,8 +81,8 @@ final class DrainVerb implements Verb {
             .toList();
     if (others.stream().noneMatch(one -> one.reachable() && !one.witness())) {
       return Optional.of(
-          "nobody can take over: no other member that keeps sessions is in reach; --force ends"
-              + " this daemon all the same");
+          "cannot drain, because no other balancer is reachable to take over; use --force to stop"
+              + " this daemon anyway");
     }
     long left = others.stream().filter(MemberStatus::reachable).count();
     int needed = (others.size() + 1) / 2 + 1;
@@ -88,13 +91,13 @@ final class DrainVerb implements Verb {
             .anyMatch(member -> member.name().equals(status.node()) && member.voter());
     return votes && left < needed
         ? Optional.of(
-            "without this node nothing could be committed: "
+            "stopping this member would break the quorum: "
                 + left
                 + " of "
                 + (others.size() + 1)
-                + " voters would be left and "
+                + " voters would remain, and "
                 + needed
-                + " are needed; --force ends this daemon all the same")
+                + " are needed; use --force to stop this daemon anyway")
         : Optional.empty();
   }
 }

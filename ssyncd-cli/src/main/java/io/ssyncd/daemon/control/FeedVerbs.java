@@ -29,7 +29,7 @@ final class FeedVerbs {
     // A name that a terminal would obey is nobody's farm; one that is there can be stopped.
     if (feed.name().chars().anyMatch(Character::isISOControl)) {
       throw new IllegalArgumentException(
-          "a farm name has no control characters: " + Shown.text(feed.name()));
+          "a farm name must not contain control characters: " + Shown.text(feed.name()));
     }
     commit(new Operation.StartFeed(feed), feed.kind(), reply);
   }

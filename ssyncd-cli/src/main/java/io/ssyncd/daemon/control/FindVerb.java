@@ -91,7 +91,8 @@ final class FindVerb {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     int limit = request.path("limit").asInt(CHANGES);
     if (limit < 1 || limit > Histories.MAX_CHANGES) {
-      throw new IllegalArgumentException("a limit is 1 to " + Histories.MAX_CHANGES);
+      throw new IllegalArgumentException(
+          "the limit must be between 1 and " + Histories.MAX_CHANGES);
     }
     Masked masked = Masked.on(node, request, reply);
     LogHistory history = node.history(who(request, masked), limit);
@@ -124,7 +125,7 @@ final class FindVerb {
   private static Predicate<SessionKey> who(ObjectNode request, Masked masked) {
     ChangeFilter filter = ChangeFilter.of(request, masked);
     if (filter.who().isEmpty()) {
-      throw new IllegalArgumentException("find whom? a key or an address");
+      throw new IllegalArgumentException("specify a session key or a client address to search for");
     }
     return key -> filter.wants("put", key);
   }

@@ -43,7 +43,7 @@ final class HandOver {
     this.force = request.path("force").asBoolean();
     this.seconds = request.path("timeoutSeconds").asInt(SECONDS);
     if (seconds < 1 || seconds > MAX_SECONDS) {
-      throw new IllegalArgumentException("a timeout is 1 to " + MAX_SECONDS + " s");
+      throw new IllegalArgumentException("the timeout must be between 1 and " + MAX_SECONDS + " s");
     }
   }
 
@@ -67,7 +67,7 @@ final class HandOver {
       if (check.verdict() == TransferCheck.Verdict.REFUSE) {
         throw new LogUnavailableException(
             check.reason()
-                + ". Leadership stays where it is. Follow the advice of ssyncdctl status on "
+                + ". Leadership was not transferred. Follow the advice of ssyncdctl status on "
                 + check.target()
                 + ", or use --force.");
       }
@@ -77,7 +77,7 @@ final class HandOver {
                 + seconds
                 + " s, "
                 + check.reason()
-                + ". Leadership stays where it is. Use a longer --timeout, or --force.");
+                + ". Leadership was not transferred. Use a longer --timeout, or --force.");
       }
       report(check.reason(), reply);
       TimeUnit.MILLISECONDS.sleep(LOOK.toMillis());
@@ -118,15 +118,19 @@ final class HandOver {
       }
       String now =
           leader
-              .map(one -> one.name() + " leads, and is " + one.state())
+              .map(one -> one.name() + " is the leader, but is still in state " + one.state())
               .orElse(
                   Objects.equals(status.leader(), status.node())
-                      ? "this node leads again, as long as traffic comes to it: move the address"
-                          + " first"
-                      : "nobody leads");
+                      ? "this member is the leader again, because it still receives the traffic;"
+                          + " move the VIP first"
+                      : "no leader has been elected");
       if (System.nanoTime() - deadline >= 0) {
         throw new LogUnavailableException(
-            "no other member serves after " + seconds + " s: " + now + "; this one goes on");
+            "no other member took over within "
+                + seconds
+                + " s: "
+                + now
+                + ". This daemon keeps running.");
       }
       report(now, reply);
       TimeUnit.MILLISECONDS.sleep(LOOK.toMillis());

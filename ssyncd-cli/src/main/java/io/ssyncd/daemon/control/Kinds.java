@@ -58,7 +58,8 @@ final class Kinds {
         return kind;
       }
     }
-    throw new IllegalArgumentException(words(" or ") + ", not " + Shown.text(word));
+    throw new IllegalArgumentException(
+        "the record kind must be " + words(" or ") + ", not " + Shown.text(word));
   }
 
   /** Their words: {@code http, recent or nft}. */

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
@@ -26,7 +27,7 @@ final class MaintenanceVerb implements Verb {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     String to = request.path("to").asText();
     if (!to.equals("on") && !to.equals("off")) {
-      throw new IllegalArgumentException("maintenance on or off?");
+      throw new IllegalArgumentException("specify on or off for maintenance mode");
     }
     boolean out = to.equals("on");
     String successor = null;
@@ -51,7 +52,8 @@ final class MaintenanceVerb implements Verb {
     try {
       node.takeOutOfService(out);
     } catch (IOException e) {
-      throw new LogUnavailableException("the next start could not know of it: " + e, e);
+      throw new LogUnavailableException(
+          "cannot save the maintenance mode setting to disk: " + ErrorText.of(e), e);
     }
   }
 

@@ -70,11 +70,15 @@ final class Masked {
       String verb = Shown.text(request.path("verb").asText());
       String user = Shown.text(access.user());
       if (!access.seesSecrets()) {
-        log.warn("keys were not revealed to user {} by {}", user, verb);
+        log.warn("Refused to reveal secret session keys to user {} (command {}).", user, verb);
         throw new NotPermittedException(
-            "keys are revealed to " + Access.SEE_SECRETS + ", not to " + access.user());
+            "user "
+                + access.user()
+                + " may not reveal secret session keys; only "
+                + Access.SEE_SECRETS
+                + " may");
       }
-      log.info("keys are revealed to user {} by {}", user, verb);
+      log.info("Revealed secret session keys to user {} (command {}).", user, verb);
     }
     return new Masked(secret, json, access.seesSecrets(), reveal);
   }

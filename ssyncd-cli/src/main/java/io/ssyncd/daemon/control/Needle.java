@@ -54,7 +54,7 @@ final class Needle {
   static Needle of(String text, Masked masked) {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
       throw new IllegalArgumentException(
-          "whom? a key or an address of 1 to " + MAX_CHARS + " characters");
+          "specify a session key or a client address of 1 to " + MAX_CHARS + " characters");
     }
     return new Needle(text, masked);
   }

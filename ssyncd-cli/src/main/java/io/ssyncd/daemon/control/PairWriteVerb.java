@@ -36,7 +36,8 @@ final class PairWriteVerb implements Verb {
       WriteReport report = write(WriteVerb.wish(request, new Kinds(node.kinds())));
       reply.result(WriteJson.exit(report), WriteJson.of(report));
     } catch (ExecutionException e) {
-      throw new IllegalStateException("a write failed", e.getCause());
+      throw new IllegalStateException(
+          "writing records to Pound or the kernel failed", e.getCause());
     }
   }
 
@@ -44,7 +45,11 @@ final class PairWriteVerb implements Verb {
     if (isNothing(wish)) {
       WriteReport none = node.write(wish).get();
       return none.result() == Result.REFUSED
-          ? with(none, Result.OK, List.of(), "nothing of that kind is known: nothing to write")
+          ? with(
+              none,
+              Result.OK,
+              List.of(),
+              "nothing was written, because there are no records of that kind")
           : none;
     }
     boolean asked = !wish.lastKnown() && !node.status().quorum();
@@ -83,8 +88,8 @@ final class PairWriteVerb implements Verb {
             dry,
             Result.OK,
             List.of(),
-            "this node collects from that Pound, which holds all that is known: nothing was"
-                + " written")
+            "nothing was written, because this member ingests from that Pound, which already has"
+                + " every session")
         : refused;
   }
 

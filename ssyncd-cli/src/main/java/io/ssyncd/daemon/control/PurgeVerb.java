@@ -40,14 +40,17 @@ final class PurgeVerb implements Verb {
     if (report.purged().isEmpty() && Needle.isName(key)) {
       reply.error(
           Exit.NOT_FOUND,
-          "no session is called "
+          "no session has the masked key "
               + key
-              + ": names change when the daemon starts, show has today's");
+              + "; masked keys change when the daemon restarts, so get the current one from"
+              + " ssyncdctl show");
       return;
     }
     String address = request.path("address").asText();
     if (report.purged().isEmpty() && !address.isEmpty() && !Needle.isAddress(address)) {
-      reply.error(Exit.USAGE, "nobody was found, and this is no address: " + Shown.text(address));
+      reply.error(
+          Exit.USAGE,
+          "no session matches, and the argument is not an IP address: " + Shown.text(address));
       return;
     }
     boolean nothing = report.purged().isEmpty() && masked.skipped();
@@ -88,7 +91,7 @@ final class PurgeVerb implements Verb {
     if (request.hasNonNull("olderThanSeconds")) {
       long seconds = request.path("olderThanSeconds").asLong(-1);
       if (seconds < 0 || seconds > MOST_SECONDS) {
-        throw new IllegalArgumentException("older than 0 s to 100 years");
+        throw new IllegalArgumentException("the age must be between 0 s and 100 years");
       }
       long since = nowMs - seconds * 1000;
       all.add(record -> record.usedMs() < since);
@@ -103,7 +106,8 @@ final class PurgeVerb implements Verb {
     }
     if (all.size() == everywhere) {
       throw new IllegalArgumentException(
-          "purge what? a key, an address, or what is older than a time; clear drops everything");
+          "specify a session key, a client address or a minimum age to purge; to delete all"
+              + " records, use ssyncdctl clear");
     }
     return record -> all.stream().allMatch(each -> each.test(record));
   }

@@ -45,7 +45,7 @@ final class SnapshotVerbs {
     Optional<SavedTable> saved = node.save(to, masked::withholds);
     if (saved.isEmpty()) {
       throw new NotPermittedException(
-          "the cluster holds keys that are passwords, or may be, and the file would have them: "
+          "the snapshot would contain session keys that may be passwords, so only "
               + Access.SEE_SECRETS
               + " may save it");
     }

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.StandardProtocolFamily;
@@ -59,7 +60,7 @@ final class SocketFile {
       return server;
     } catch (IOException e) {
       abandon(server, path);
-      throw new IOException("control socket " + path + " cannot be made: " + e, e);
+      throw new IOException("cannot create the control socket " + path + ": " + ErrorText.of(e), e);
     }
   }
 
@@ -88,7 +89,7 @@ final class SocketFile {
           .getUserPrincipalLookupService()
           .lookupPrincipalByGroupName(name.get());
     } catch (UserPrincipalNotFoundException e) {
-      throw new IOException("this host has no group " + name.get(), e);
+      throw new IOException("the group " + name.get() + " does not exist on this host", e);
     }
   }
 
@@ -103,7 +104,11 @@ final class SocketFile {
     if (directory != null
         && Files.getPosixFilePermissions(directory).contains(PosixFilePermission.OTHERS_WRITE)) {
       throw new IOException(
-          "control socket " + socket + ": everybody may write to " + directory + "; use another");
+          "the control socket "
+              + socket
+              + " is unsafe, because every user can write to "
+              + directory
+              + "; put the socket in another directory");
     }
   }
 
@@ -123,7 +128,8 @@ final class SocketFile {
         own(directory, group(group));
       }
     } catch (IOException e) {
-      throw new IOException("directory of the control socket cannot be made: " + e, e);
+      throw new IOException(
+          "cannot create the directory of the control socket: " + ErrorText.of(e), e);
     }
   }
 
@@ -141,7 +147,10 @@ final class SocketFile {
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;
     Files.setAttribute(directory, "unix:mode", mode | OTHERS_EXECUTE);
-    log.info("everybody may pass {}, though not list it, for the group {}", directory, role.key());
+    log.info(
+        "Set mode o+x on {}, so that the group in {} can reach its control socket.",
+        directory,
+        role.key());
   }
 
   /** A directory further up is somebody else's to open. */
@@ -151,7 +160,12 @@ final class SocketFile {
       boolean its = Files.getAttribute(on, "unix:gid").equals(group);
       int may = its ? GROUP_EXECUTE | OTHERS_EXECUTE : OTHERS_EXECUTE;
       if (((int) Files.getAttribute(on, "unix:mode") & may) == 0) {
-        log.warn("the group {} may not pass {}: chmod o+x {}", role.key(), on, on);
+        log.warn(
+            "The group in {} cannot reach its control socket, because it cannot enter {}. Run:"
+                + " chmod o+x {}",
+            role.key(),
+            on,
+            on);
       }
     }
   }
@@ -167,16 +181,20 @@ final class SocketFile {
       return;
     }
     if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
-      throw new IOException("control socket " + path + " is a directory");
+      throw new IOException("the control socket path " + path + " is a directory");
     }
     int mode = (int) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS);
     if ((mode & FILE_TYPE) != SOCKET) {
-      throw new IOException("control socket " + path + " is not a socket; it is left alone");
+      throw new IOException(
+          "the control socket path "
+              + path
+              + " exists and is not a socket; remove the file or choose another path");
     }
     if (SocketProbe.isServed(path)) {
-      throw new BindException("control socket " + path + " is served by a living daemon");
+      throw new BindException(
+          "the control socket " + path + " is in use by another running daemon");
     }
-    log.info("control socket {}: what a dead daemon left is replaced", path);
+    log.info("Replacing the stale control socket {}, which an earlier daemon left behind.", path);
     Files.delete(path);
   }
 }

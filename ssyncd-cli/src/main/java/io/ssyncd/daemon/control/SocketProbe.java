@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.StandardProtocolFamily;
@@ -26,7 +27,7 @@ public final class SocketProbe {
       return false;
     } catch (IOException e) {
       throw new IOException(
-          path + " cannot be asked whether a living daemon serves it: " + e.getMessage(), e);
+          "cannot check whether another daemon is using " + path + ": " + ErrorText.of(e), e);
     }
   }
 }

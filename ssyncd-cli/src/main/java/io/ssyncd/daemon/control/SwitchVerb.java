@@ -37,7 +37,8 @@ final class SwitchVerb implements Verb {
           handOver.transfer(null, reply);
         }
       }
-      default -> throw new IllegalArgumentException("switch to what? master or backup");
+      default ->
+          throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode();
     if (handOver.overruled() != null) {

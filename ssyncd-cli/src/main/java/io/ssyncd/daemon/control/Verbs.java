@@ -79,7 +79,7 @@ public final class Verbs implements Requests {
     more.forEach(
         (name, verb) -> {
           if (byName.putIfAbsent(name, verb) != null) {
-            throw new IllegalStateException("two verbs of the name " + name);
+            throw new IllegalStateException("duplicate control command: " + name);
           }
         });
   }
@@ -94,7 +94,7 @@ public final class Verbs implements Requests {
     String name = request.path("verb").asText();
     Verb verb = byName.get(name);
     if (verb == null) {
-      reply.error(Exit.USAGE, "unknown verb: " + Shown.text(name));
+      reply.error(Exit.USAGE, "the daemon does not know the command " + Shown.text(name));
       return;
     }
     try {
@@ -111,8 +111,11 @@ public final class Verbs implements Requests {
       Thread.currentThread().interrupt();
       reply.error(Exit.TRY_AGAIN, "the daemon is stopping");
     } catch (RuntimeException e) {
-      log.error("verb {} failed with an unexpected error", Shown.text(name), e);
-      reply.error(Exit.INTERNAL, "a bug: " + e);
+      log.error("The control command {} failed because of an internal error.", Shown.text(name), e);
+      reply.error(
+          Exit.INTERNAL,
+          "the command failed because of an internal error; the daemon's log has the details for a"
+              + " bug report");
     }
   }
 }

@@ -107,7 +107,10 @@ final class Watch implements TableListener {
     while (!overrun) {
       Applied next = waiting.poll(SIGN_OF_LIFE.toMillis(), TimeUnit.MILLISECONDS);
       if (givesWay) {
-        reply.error(Exit.TRY_AGAIN, "a newer client needed the place of this watch: watch again");
+        reply.error(
+            Exit.TRY_AGAIN,
+            "the daemon closed this watch to free a connection for a newer client; run the command"
+                + " again");
         return;
       }
       if (next == null) {
@@ -126,7 +129,10 @@ final class Watch implements TableListener {
       }
     }
     reply.error(
-        Exit.TRY_AGAIN, "the watch fell more than " + MAX_WAITING + " changes behind: watch again");
+        Exit.TRY_AGAIN,
+        "the daemon closed this watch, because it fell more than "
+            + MAX_WAITING
+            + " changes behind; run the command again");
   }
 
   private void send(Applied applied, Reply reply) throws IOException {

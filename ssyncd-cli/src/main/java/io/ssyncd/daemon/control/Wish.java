@@ -39,7 +39,7 @@ public final class Wish {
     CountDownLatch over = new CountDownLatch(1);
     var unused = transfer.whenComplete((done, failure) -> over.countDown());
     for (long left = delay.toSeconds(); left > 0 && !over.await(1, TimeUnit.SECONDS); left--) {
-      reply.step("waiting for the next leader to have the data");
+      reply.step("waiting for the new leader to receive the datasets");
     }
     awaited(transfer, delay.toSeconds());
   }
@@ -50,9 +50,9 @@ public final class Wish {
       return wish.get(COMMIT_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
-          "no answer of the cluster within "
+          "the cluster did not respond within "
               + (waitedSeconds + COMMIT_SECONDS)
-              + " s; it may still be done later",
+              + " s; the request may still take effect later",
           e);
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
@@ -68,7 +68,7 @@ public final class Wish {
       if (cause instanceof IOException) {
         throw new LogUnavailableException(String.valueOf(cause.getMessage()), cause);
       }
-      throw new IllegalStateException("a request failed", cause);
+      throw new IllegalStateException("a request to the cluster failed", cause);
     }
   }
 }

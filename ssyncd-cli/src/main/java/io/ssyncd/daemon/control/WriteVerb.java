@@ -25,7 +25,8 @@ final class WriteVerb implements Verb {
       WriteReport report = node.write(wish(request, new Kinds(node.kinds()))).get();
       reply.result(WriteJson.exit(report), WriteJson.of(report));
     } catch (ExecutionException e) {
-      throw new IllegalStateException("a write failed", e.getCause());
+      throw new IllegalStateException(
+          "writing records to Pound or the kernel failed", e.getCause());
     }
   }
 
@@ -34,7 +35,8 @@ final class WriteVerb implements Verb {
     Set<Kind> kinds = EnumSet.noneOf(Kind.class);
     request.path("kinds").forEach(word -> kinds.add(here.kind(word.asText())));
     if (kinds.isEmpty()) {
-      throw new IllegalArgumentException("write what? " + here.words(", ") + " or all");
+      throw new IllegalArgumentException(
+          "specify the record kind to write: " + here.words(", ") + " or all");
     }
     if (request.path("all").asBoolean()) {
       kinds.addAll(here.all());

@@ -164,7 +164,10 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
       skipped++;
       skippedNanos = System.nanoTime();
       count(oldest.event(), SKIPPED);
-      log.warn("hook {} is left out: {} wait already", oldest.event().word(), MAX_WAITING);
+      log.warn(
+          "Skipped a run of hook {}, because {} runs are already queued.",
+          oldest.event().word(),
+          MAX_WAITING);
     }
     waiting.addLast(new Run(hook, command, variables));
   }
@@ -192,7 +195,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
         ended(next, run(next));
       }
     } catch (InterruptedException e) {
-      log.info("hooks that still waited are not run: the daemon ends");
+      log.info("The daemon is stopping, so the queued hooks will not run.");
     }
   }
 
@@ -201,9 +204,9 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
       return new ProgramRun(next.command(), next.variables(), config.timeout()).run();
     } catch (RuntimeException e) {
       // The others are to be run all the same.
-      log.error("hook {} failed with an unexpected error", next.event().word(), e);
+      log.error("Hook {} failed because of an internal error.", next.event().word(), e);
       return new ProgramRun.End(
-          ProgramRun.Result.FAILED, "with an unexpected error: " + e, List.of());
+          ProgramRun.Result.FAILED, "an internal error occurred; see the daemon's log", List.of());
     }
   }
 
@@ -227,11 +230,11 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   private void ended(Run run, ProgramRun.End end) {
     String name = run.event().word();
     boolean good = end.result() == ProgramRun.Result.OK;
-    end.output().forEach(line -> log.info("hook {}: {}", name, Redaction.quote(line)));
+    end.output().forEach(line -> log.info("Output of hook {}: {}", name, Redaction.quote(line)));
     if (good) {
-      log.info("hook {} for {} is done", name, run.variables().get("EVENT"));
+      log.info("Hook {} completed for event {}.", name, run.variables().get("EVENT"));
     } else {
-      log.warn("hook {} ({}) failed: {}", name, run.command().get(0), end.text());
+      log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), end.text());
     }
     lock.lock();
     try {
@@ -275,9 +278,9 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
         all.add(
             WarningCatalogue.HOOK_SKIPPED.with(
                 skipped
-                    + " runs of hooks were left out: "
+                    + " hook runs were skipped, because the queue already held "
                     + MAX_WAITING
-                    + " waited already; they take too long"));
+                    + " runs. Make the hooks faster, or lower hooks.timeout."));
       }
       return all;
     } finally {

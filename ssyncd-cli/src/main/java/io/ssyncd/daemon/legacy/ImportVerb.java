@@ -77,12 +77,16 @@ final class ImportVerb implements Verb {
     String text = request.path("master").asText();
     HostPort master =
         HostPort.parse(text, 1)
-            .orElseThrow(() -> new IllegalArgumentException("the old master " + HostPort.EXPECTED));
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "the legacy master's address " + HostPort.EXPECTED));
     Until until = until(request);
     ImportOptions how = options.get();
     int hz = request.path("hz").asInt(how.jiffiesPerSecond());
     if (hz < LEAST_HZ || hz > MOST_HZ) {
-      throw new IllegalArgumentException("hz is " + LEAST_HZ + " to " + MOST_HZ + ", not " + hz);
+      throw new IllegalArgumentException(
+          "--hz must be between " + LEAST_HZ + " and " + MOST_HZ + ", not " + hz);
     }
     try (RecordImport into = Wish.granted(node.beginImport("import " + text))) {
       ImportRun run =
@@ -95,8 +99,8 @@ final class ImportVerb implements Verb {
       if (!one.tryAcquire(LEAVING.toMillis(), TimeUnit.MILLISECONDS)) {
         reply.error(
             Exit.TRY_AGAIN,
-            "an import runs already: from "
-                + latest().map(ImportReport::master).orElse("another master"));
+            "an import is already running from "
+                + latest().map(ImportReport::master).orElse("another legacy master"));
         return;
       }
       running = run;
@@ -107,13 +111,16 @@ final class ImportVerb implements Verb {
   private void run(ImportRun run, Reply reply) throws IOException, InterruptedException {
     try {
       ImportReport report = runToItsEnd(run, reply);
-      log.info("import from {} is done", report.master());
+      log.info("The import from the legacy master {} is complete.", report.master());
       reply.result(ImportJson.exit(report), ImportJson.of(report));
     } catch (ImportOverException | MasterAbsentException e) {
       reply.error(Exit.TRY_AGAIN, String.valueOf(e.getMessage()));
     } catch (IOException gone) {
       ImportReport report = run.report();
-      log.info("import from {} ends, for its client has left: {}", report.master(), report);
+      log.info(
+          "The import from the legacy master {} stopped, because ssyncdctl disconnected: {}",
+          report.master(),
+          report);
       throw gone;
     }
   }
@@ -153,7 +160,8 @@ final class ImportVerb implements Verb {
     }
     long millis = request.path("forMs").asLong();
     if (millis < 1 || millis > LONGEST.toMillis()) {
-      throw new IllegalArgumentException("an import is for 1 ms to " + LONGEST.toDays() + " days");
+      throw new IllegalArgumentException(
+          "the duration of an import must be between 1 ms and " + LONGEST.toDays() + " days");
     }
     return new Until(End.TIME, Duration.ofMillis(millis));
   }

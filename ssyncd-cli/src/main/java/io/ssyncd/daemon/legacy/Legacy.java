@@ -149,9 +149,9 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
             report ->
                 all.add(
                     WarningCatalogue.IMPORT_DISCONNECTED.with(
-                        "the old master "
+                        "The import cannot reach the legacy master "
                             + report.master()
-                            + " is not reached, tried again: "
+                            + " and keeps retrying: "
                             + report.lastError())));
     BackupListener listener = backups;
     if (listener != null) {
@@ -209,7 +209,8 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
       return pound.configuration(farm);
     } catch (InvalidPathException e) {
       log.warn(
-          "import: there is no pound.cfg of farm {}, for no file can have that name here: {}",
+          "The import cannot read a pound.cfg for farm {}, because the farm's name is not valid in"
+              + " a path: {}",
           Foreign.shown(farm),
           e.getReason());
       return Optional.empty();
@@ -220,7 +221,11 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
     try {
       return Optional.of(FarmConfig.read(file, name));
     } catch (FarmConfigException e) {
-      log.warn("import: what {} says of farm {} is not known: {}", file, name, e.getMessage());
+      log.warn(
+          "The import cannot read {}, the configuration of farm {}: {}",
+          file,
+          name,
+          e.getMessage());
       return Optional.empty();
     }
   }

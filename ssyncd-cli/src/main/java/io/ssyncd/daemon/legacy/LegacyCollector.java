@@ -39,7 +39,7 @@ public final class LegacyCollector implements MultiCollector {
     CounterSnapshot.Builder frames =
         CounterSnapshot.builder()
             .name("ssyncd_import_frames")
-            .help("Frames of an old master in the newest import, by what became of them.");
+            .help("Messages received from the legacy master during the latest import, by outcome.");
     report
         .counts()
         .forEach(
@@ -50,36 +50,37 @@ public final class LegacyCollector implements MultiCollector {
     to.metricSnapshot(
         gauge(
             "ssyncd_import_connected",
-            "1 while the old master of an import is connected.",
+            "1 while an import is connected to the legacy master.",
             report.connected() ? 1 : 0));
   }
 
   private static void served(BackupFigures figures, MetricSnapshots.Builder to) {
     to.metricSnapshot(
-        counter("ssyncd_old_backup_frames", "Frames that were sent to old backups.")
+        counter("ssyncd_old_backup_frames", "Messages sent to legacy backups.")
             .dataPoint(CounterDataPointSnapshot.builder().value(figures.frames()).build())
             .build());
     to.metricSnapshot(
         byReason(
             "ssyncd_old_backup_not_sent",
-            "Changes that the old protocol cannot carry, by reason.",
+            "Changes that were not sent to legacy backups, because the legacy protocol cannot"
+                + " represent them, by reason.",
             figures.notSent()));
     to.metricSnapshot(
         byReason(
             "ssyncd_old_backup_dropped",
-            "Old backups that were cut off or not let in, by reason.",
+            "Connections from legacy backups that were closed or refused, by reason.",
             figures.dropped()));
     to.metricSnapshot(
-        gauge("ssyncd_old_backups", "Old backups that are connected.", figures.connected()));
+        gauge("ssyncd_old_backups", "Number of connected legacy backups.", figures.connected()));
     to.metricSnapshot(
         gauge(
             "ssyncd_old_backup_waiting",
-            "The most changes that wait for an old backup.",
+            "Length of the longest queue of changes for a legacy backup.",
             figures.waiting()));
     to.metricSnapshot(
         gauge(
             "ssyncd_old_backup_waiting_bound",
-            "How many changes may wait for an old backup.",
+            "Capacity of the queue of changes for each legacy backup.",
             figures.bound()));
   }
 

@@ -187,7 +187,7 @@ final class OldAnswers {
     @Override
     public void error(int code, String error) {
       exit = code;
-      log.warn("to the old tool: {}", error);
+      log.warn("A command from the legacy tool failed: {}", error);
     }
   }
 
@@ -211,7 +211,8 @@ final class OldAnswers {
         cut = true;
         out.writeBytes(CUT.getBytes(StandardCharsets.UTF_8));
         log.warn(
-            "an answer to the old tool is cut after {} bytes: all of them have {}",
+            "A response to the legacy tool was truncated after {} bytes, because all pending"
+                + " responses share a limit of {} bytes.",
             taken,
             maxBytes);
       }

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.legacy;
 
 import io.ssyncd.daemon.control.Requests;
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -94,23 +95,23 @@ final class OldSocket implements AutoCloseable {
       if (now != null && !now.isThere()) {
         now.close();
         file = null;
-        log.warn("the old tool's socket {} was gone", path);
+        log.warn("The legacy control socket {} was deleted. Re-creating it.", path);
       }
       if (file == null && !thread.isShutdown()) {
         OldSocketFile made = OldSocketFile.listen(path);
         file = made;
         problem = "";
         daemonThread(() -> accept(made), "old-control-accept").start();
-        log.info("the old tool is answered at {}", path);
+        log.info("Listening for the legacy tool on {}.", path);
       }
     } catch (IOException e) {
-      String why = String.valueOf(e.getMessage());
+      String why = ErrorText.of(e);
       if (!why.equals(problem)) {
         problem = why;
-        log.warn("the old tool is not answered, tried again: {}", why);
+        log.warn("Cannot create the legacy control socket, and will retry: {}", why);
       }
     } catch (RuntimeException e) {
-      log.error("the old tool's socket is not looked after, with an unexpected error", e);
+      log.error("Checking the legacy control socket failed because of an internal error.", e);
     }
   }
 
@@ -118,7 +119,9 @@ final class OldSocket implements AutoCloseable {
     open.forEach(
         (client, since) -> {
           if (System.nanoTime() - since > patience.toNanos()) {
-            log.info("an old tool is cut off: nothing came or went for {}", patience);
+            log.info(
+                "Closed a connection from the legacy tool that was idle for {} ms.",
+                patience.toMillis());
             close(client);
           }
         });
@@ -141,7 +144,10 @@ final class OldSocket implements AutoCloseable {
         // Without descriptors it fails at once, and goes on failing.
         long failures = complaints.toSay(System.nanoTime());
         if (failures > 0) {
-          log.warn("an old tool could not be answered, {} times: {}", failures, e.toString());
+          log.warn(
+              "Cannot accept a connection from the legacy tool (failure {}): {}",
+              failures,
+              ErrorText.of(e));
         }
         LockSupport.parkNanos(AFTER_FAILURE.toNanos());
       }
@@ -160,9 +166,9 @@ final class OldSocket implements AutoCloseable {
         send(client, answer.bytes());
       }
     } catch (IOException e) {
-      log.debug("an old tool is gone: {}", e.toString());
+      log.debug("The legacy tool disconnected: {}", ErrorText.of(e));
     } catch (RuntimeException e) {
-      log.error("a request of an old tool failed with an unexpected error", e);
+      log.error("A request from the legacy tool failed because of an internal error.", e);
     } finally {
       close(client);
     }
@@ -208,7 +214,7 @@ final class OldSocket implements AutoCloseable {
     try {
       client.close();
     } catch (IOException e) {
-      log.debug("closing an old tool's connection: {}", e.toString());
+      log.debug("Cannot close a connection from the legacy tool: {}", ErrorText.of(e));
     }
   }
 
@@ -222,7 +228,7 @@ final class OldSocket implements AutoCloseable {
         now.close();
       }
     } catch (IOException e) {
-      log.warn("the old tool's socket {} could not be removed: {}", path, e.toString());
+      log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.of(e));
     }
     open.keySet().forEach(this::close);
   }

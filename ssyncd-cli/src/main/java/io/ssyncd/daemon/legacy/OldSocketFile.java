@@ -37,7 +37,7 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
   static OldSocketFile listen(Path path) throws IOException {
     Path directory = path.toAbsolutePath().getParent();
     if (directory == null) {
-      throw new IOException(path + " is no place for a socket");
+      throw new IOException(path + " is not a valid path for a socket");
     }
     requireTrustworthy(directory);
     Path own =
@@ -55,7 +55,8 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
       return new OldSocketFile(channel, path, attribute(made, "unix:ino"));
     } catch (FileAlreadyExistsException e) {
       channel.close();
-      throw new IOException(path + " exists, and is not this daemon's: it is left alone", e);
+      throw new IOException(
+          path + " already exists and does not belong to this daemon, so it was not replaced", e);
     } catch (IOException | RuntimeException e) {
       channel.close();
       throw e;
@@ -70,7 +71,9 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     int mode = (int) Files.getAttribute(directory, "unix:mode");
     if ((mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0) {
       throw new IOException(
-          "everybody may replace files in " + directory + " (it has no sticky bit)");
+          "every user can replace files in "
+              + directory
+              + ", because that directory has no sticky bit");
     }
   }
 
@@ -81,10 +84,11 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     }
     int mode = (int) attribute(path, "unix:mode");
     if ((mode & FILE_TYPE) != SOCKET || !user.equals(attribute(path, "unix:uid"))) {
-      throw new IOException(path + " is not this daemon's socket: it is left alone");
+      throw new IOException(
+          path + " is not a socket of this daemon's user, so it was not replaced");
     }
     if (SocketProbe.isServed(path)) {
-      throw new IOException(path + " is served by a living daemon, the old one perhaps");
+      throw new IOException(path + " is in use by another running daemon, possibly the C++ ssyncd");
     }
     Files.delete(path);
   }

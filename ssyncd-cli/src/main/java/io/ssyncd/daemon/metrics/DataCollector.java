@@ -24,19 +24,20 @@ public final class DataCollector implements MultiCollector {
     return new Metrics()
         .gauge(
             "ssyncd_data_age_seconds",
-            "How old the member's copy is: what a failover to it would lose at most.",
+            "Age of the member's replica of the dataset. A failover to that member loses at most"
+                + " this many seconds of writes.",
             now.stream().flatMap(DataCollector::ages))
         .gauge(
             "ssyncd_data_free_bytes",
-            "What is free in the set's pool on this host.",
+            "Free space in the dataset's pool on this host.",
             now.stream().filter(set -> set.freeBytes() >= 0).map(set -> of(set, set.freeBytes())))
         .counter(
             "ssyncd_data_bytes",
-            "What this member has pulled.",
+            "Bytes of the dataset that this member has pulled from other members.",
             now.stream().map(set -> of(set, set.pulledBytes())))
         .counter(
             "ssyncd_data_failures",
-            "Steps of this member that failed.",
+            "Dataset operations that failed on this member.",
             now.stream().map(set -> of(set, set.failures())))
         .build();
   }

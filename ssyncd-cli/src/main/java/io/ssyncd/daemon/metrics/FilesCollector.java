@@ -17,16 +17,17 @@ final class FilesCollector implements MultiCollector {
   public MetricSnapshots collect() {
     LogFigures now = figures.get();
     return new Metrics()
-        .gauge("ssyncd_log_bytes", "What the log's files take.", now.logBytes())
-        .gauge("ssyncd_log_segments", "Files of the log.", now.segments())
-        .gauge("ssyncd_snapshot_bytes", "What the newest snapshot takes.", now.snapshotBytes())
+        .gauge("ssyncd_log_bytes", "Disk space used by the Raft log segments.", now.logBytes())
+        .gauge("ssyncd_log_segments", "Number of Raft log segments.", now.segments())
+        .gauge("ssyncd_snapshot_bytes", "Size of the newest Raft snapshot.", now.snapshotBytes())
         .gauge(
             "ssyncd_snapshot_index",
-            "The last entry in the newest snapshot; 0 without one.",
+            "Index of the last log entry in the newest Raft snapshot; 0 if there is no snapshot.",
             now.snapshotIndex())
         .gauge(
             "ssyncd_snapshot_timestamp_seconds",
-            "When the newest snapshot was taken or received, seconds since 1970; 0 without one.",
+            "Unix time at which the newest Raft snapshot was taken or received; 0 if there is no"
+                + " snapshot.",
             now.snapshotAtMs() / 1e3)
         .build();
   }

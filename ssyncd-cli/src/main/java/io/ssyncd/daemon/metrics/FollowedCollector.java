@@ -21,23 +21,29 @@ public final class FollowedCollector implements MultiCollector {
   public MetricSnapshots collect() {
     FollowedSinks now = followed.get();
     return new Metrics()
-        .gauge("ssyncd_materialise_cpu_ratio", "Of one core, over the last minute.", now.cpuShare())
-        .gauge("ssyncd_materialise_cpu_bound_ratio", "What it may be.", now.cpuBound())
+        .gauge(
+            "ssyncd_materialise_cpu_ratio",
+            "CPU used by standby sync during the last minute, as a fraction of one core.",
+            now.cpuShare())
+        .gauge(
+            "ssyncd_materialise_cpu_bound_ratio",
+            "CPU limit for standby sync (follower.cpu-percent), as a fraction of one core.",
+            now.cpuBound())
         .gauge(
             "ssyncd_materialise_lag_entries",
-            "Entries of the log that are not in the sink yet.",
+            "Raft log entries that standby sync has not yet written to Pound or the kernel.",
             each(now, FollowedSinks.Sink::lagEntries))
         .gauge(
             "ssyncd_materialise_paused",
-            "1 while the sink is left alone.",
+            "1 while standby sync is paused for this farm or record kind.",
             each(now, sink -> sink.paused() == null ? 0 : 1))
         .counter(
             "ssyncd_materialise_writes",
-            "Writes since this node follows.",
+            "Standby sync writes since this member became a follower.",
             each(now, FollowedSinks.Sink::writes))
         .counter(
             "ssyncd_materialise_records",
-            "Records that these wrote and took away.",
+            "Records that standby sync has written or deleted since this member became a follower.",
             each(now, FollowedSinks.Sink::records))
         .build();
   }

@@ -22,7 +22,7 @@ public final class HooksCollector implements MultiCollector {
     return new Metrics()
         .counter(
             "ssyncd_hook_runs",
-            "Runs of hooks, by how they ended: ok, failed, timeout, not-started, skipped.",
+            "Hook runs by result: ok, failed, timeout, not-started or skipped.",
             counts.get().entrySet().stream()
                 .map(
                     run ->

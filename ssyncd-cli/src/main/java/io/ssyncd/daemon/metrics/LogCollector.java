@@ -20,7 +20,8 @@ final class LogCollector implements MultiCollector {
     return new Metrics()
         .counter(
             "ssyncd_log_events",
-            "How often it happened to the log (log_) or its connections (net_).",
+            "Events in the Raft log (log_*) and on the connections between members (net_*), by"
+                + " type.",
             counts.get().entrySet().stream()
                 .map(count -> new Point(count.getValue(), Labels.of("event", count.getKey()))))
         .build();

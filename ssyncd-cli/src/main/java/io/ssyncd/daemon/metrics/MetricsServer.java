@@ -50,7 +50,7 @@ public final class MetricsServer implements AutoCloseable {
       throws IOException {
     if (listen.isUnresolved()) {
       // To the server no address means all of them.
-      throw new UnknownHostException("nobody knows the host " + listen.getHostString());
+      throw new UnknownHostException("cannot resolve the host name " + listen.getHostString());
     }
     PrometheusRegistry registry = new PrometheusRegistry();
     registry.register(new StatusCollector(status));

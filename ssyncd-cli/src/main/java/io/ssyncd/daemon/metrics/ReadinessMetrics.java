@@ -36,14 +36,20 @@ final class ReadinessMetrics {
     }
     all.gauge(
         "ssyncd_member_ready",
-        "1 if the member is reachable and a failover to it would have no unplanned cost.",
+        "1 if the member is reachable and ready for a failover.",
         members.stream());
-    all.gauge("ssyncd_subject_ready", "The same for one subject of a member.", subjects.stream());
+    all.gauge(
+        "ssyncd_subject_ready",
+        "1 if the member is ready to take over this subject, such as a farm, file set or dataset.",
+        subjects.stream());
     all.gauge(
         "ssyncd_subject_backlog_records",
-        "The records that a member lacks; 0 while they take less than a second to write.",
+        "Records that the member would still have to write at a failover; 0 if that would take less"
+            + " than a second.",
         backlogs.stream());
     all.gauge(
-        "ssyncd_subject_backlog_seconds", "The estimated time to write them.", estimates.stream());
+        "ssyncd_subject_backlog_seconds",
+        "Estimated time that the member needs to write its backlog of records at a failover.",
+        estimates.stream());
   }
 }

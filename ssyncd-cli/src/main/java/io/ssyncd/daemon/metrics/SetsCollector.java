@@ -30,11 +30,11 @@ public final class SetsCollector implements MultiCollector {
     return new Metrics()
         .gauge(
             "ssyncd_files_version",
-            "The version of the set that is live; 0 for none.",
+            "Number of the file set's live version; 0 if there is none.",
             now.stream().map(set -> new Point(number(set.current()), of(set))))
         .gauge(
             "ssyncd_files_equal",
-            "1 if the member holds what that version says.",
+            "1 if the member is reachable and its files match the file set's live version.",
             now.stream()
                 .flatMap(
                     set ->
@@ -47,17 +47,18 @@ public final class SetsCollector implements MultiCollector {
                                             "set", set.set().name(), "member", member.name())))))
         .gauge(
             "ssyncd_files_displaced",
-            "Preserved copies on this member that are neither in a version nor dismissed.",
+            "Conflict copies on this member that have been neither published nor dismissed.",
             sets.displaced().entrySet().stream()
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .gauge(
             "ssyncd_files_withheld",
-            "Files and directories on this member that are left out of its versions.",
+            "Files and directories on this member that are withheld from the versions it"
+                + " publishes.",
             sets.withheld().entrySet().stream()
                 .map(set -> new Point(set.getValue().size(), Labels.of("set", set.getKey()))))
         .counter(
             "ssyncd_files_refused",
-            "Trees that this member did not take, by why.",
+            "File set versions that this member rejected, by reason.",
             counts.entrySet().stream()
                 .filter(count -> count.getKey().startsWith(REFUSED))
                 .map(
@@ -67,28 +68,29 @@ public final class SetsCollector implements MultiCollector {
                             Labels.of("reason", count.getKey().substring(REFUSED.length())))))
         .counter(
             "ssyncd_files_published",
-            "Versions of this member that went live.",
+            "File set versions that this member published and that went live.",
             one(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",
-            "How long those took together, until all had reloaded.",
+            "Total time that this member's publications took, until all members had reloaded.",
             one(counts, "publish_ms", 1e3))
         .counter(
             "ssyncd_files_aside",
-            "How often edits of this host were put aside, for another version came first.",
+            "Times that local edits were saved as a conflict copy, because another version was"
+                + " published first.",
             one(counts, "aside", 1))
         .counter(
             "ssyncd_files_fetched_bytes",
-            "Contents that came from other members.",
+            "Bytes of file content fetched from other members.",
             one(counts, "fetched_bytes", 1))
+        .counter("ssyncd_files_scans", "Scans of file set directories.", one(counts, "scans", 1))
         .counter(
-            "ssyncd_files_scans",
-            "How often directories were looked through.",
-            one(counts, "scans", 1))
-        .counter("ssyncd_files_scan_seconds", "How long that took.", one(counts, "scan_ms", 1e3))
+            "ssyncd_files_scan_seconds",
+            "Total time spent scanning file set directories.",
+            one(counts, "scan_ms", 1e3))
         .counter(
             "ssyncd_files_overflows",
-            "How often the kernel lost changes, so that a scan had to find them.",
+            "Overflows of the kernel's inotify queue. Each overflow forces a scan of the file set.",
             one(counts, "overflows", 1))
         .build();
   }

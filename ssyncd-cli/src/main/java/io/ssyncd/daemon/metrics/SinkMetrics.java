@@ -18,7 +18,7 @@ final class SinkMetrics {
   static void add(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_sink_state",
-        "How the sink stands: 1 for its state.",
+        "State of writing to Pound or the kernel: 1 for the current state, 0 for the others.",
         now.feeds().stream()
             .flatMap(
                 feed ->
@@ -30,28 +30,29 @@ final class SinkMetrics {
                                     Metrics.labels(feed.feed()).add("state", state)))));
     all.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
-        "When the sink came to stand so.",
+        "Unix time at which ssyncd_sink_state last changed.",
         now.feeds().stream()
             .map(feed -> new Point(feed.sink().since().toEpochMilli() / 1e3, feed.feed())));
     all.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
-        "When the sink was last written.",
+        "Unix time of the last write to Pound or the kernel.",
         now.feeds().stream().flatMap(SinkMetrics::lastWrite));
     all.gauge(
         "ssyncd_sink_last_write_records",
-        "What the last write did, by farm or table.",
+        "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
         now.feeds().stream().flatMap(SinkMetrics::records));
     all.gauge(
         "ssyncd_sink_last_write_passed_over",
-        "Records that the last write did not write, by reason; expired ones are no loss.",
+        "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
+            + " records is harmless.",
         now.feeds().stream().flatMap(SinkMetrics::reasons));
     all.counter(
         "ssyncd_sink_writes",
-        "Writes that came to their end.",
+        "Completed writes to Pound or the kernel.",
         now.feeds().stream().map(feed -> new Point(feed.sink().writes(), feed.feed())));
     all.counter(
         "ssyncd_sink_write_failures",
-        "Writes that did not.",
+        "Failed writes to Pound or the kernel.",
         now.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 

@@ -29,44 +29,58 @@ final class StatusCollector implements MultiCollector {
     Metrics all = new Metrics();
     all.gauge(
         "ssyncd_state",
-        "Where the promotion stands: 1 for the state the node is in.",
+        "Promotion state of this member: 1 for the current state, 0 for the others.",
         Stream.of(NodeState.values())
             .map(s -> new Point(now.state() == s ? 1 : 0, Labels.of("state", s.name()))));
     all.gauge(
         "ssyncd_state_since_timestamp_seconds",
-        "When the node came into that state.",
+        "Unix time at which this member entered its current promotion state.",
         now.stateSince().toEpochMilli() / 1e3);
-    all.gauge("ssyncd_leader", "1 if this node leads.", is(now.role(), "leader"));
+    all.gauge("ssyncd_leader", "1 if this member is the leader.", is(now.role(), "leader"));
     all.gauge(
         "ssyncd_quorum",
-        "1 if a majority is in reach and entries are committed.",
+        "1 if a quorum is reachable and log entries are being committed.",
         now.quorum() ? 1 : 0);
-    all.gauge("ssyncd_in_sync", "1 if every member is as far as the log.", now.inSync() ? 1 : 0);
+    all.gauge(
+        "ssyncd_in_sync",
+        "1 if every member has caught up with the Raft log.",
+        now.inSync() ? 1 : 0);
     all.gauge(
         "ssyncd_digests_differ",
-        "1 if members hold different tables at the index that was last compared.",
+        "1 if the last comparison found that the members' replicated state differs.",
         now.compared().differs() ? 1 : 0);
     all.gauge(
         "ssyncd_digest_index",
-        "The index at which members were last compared; 0 if never.",
+        "Log index at which the members' replicated state was last compared; 0 if it never was.",
         now.compared().index());
-    all.gauge("ssyncd_term", "The current term.", now.term());
-    all.gauge("ssyncd_epoch", "The epoch of the table.", now.epoch());
-    all.gauge("ssyncd_commit_index", "The last index known to be committed.", now.commitIndex());
-    all.gauge("ssyncd_applied_index", "The last index in the table.", now.appliedIndex());
+    all.gauge("ssyncd_term", "Current Raft term.", now.term());
+    all.gauge(
+        "ssyncd_epoch",
+        "Current epoch of the replicated state. Changes from a leader of an earlier epoch are"
+            + " rejected.",
+        now.epoch());
+    all.gauge(
+        "ssyncd_commit_index", "Highest Raft log index known to be committed.", now.commitIndex());
+    all.gauge(
+        "ssyncd_applied_index",
+        "Highest Raft log index applied to this member's replicated state.",
+        now.appliedIndex());
     all.gauge(
         "ssyncd_sessions",
-        "Records in the table.",
+        "Records in the replicated state, by record kind and by farm, table or map.",
         now.sessions().entrySet().stream()
             .map(
                 e ->
                     new Point(
                         e.getValue(),
                         Labels.of("kind", e.getKey().kind().word(), "scope", e.getKey().name()))));
-    all.gauge("ssyncd_warnings", "Things an operator should look at.", now.warnings().size());
+    all.gauge(
+        "ssyncd_warnings",
+        "Number of active warnings. ssyncdctl status lists them.",
+        now.warnings().size());
     all.gauge(
         "ssyncd_warning",
-        "How many warnings of a code there are; docs/reference/warnings.md says what to do.",
+        "Number of active warnings by code. See docs/reference/warnings.md.",
         now.warnings().stream()
             .collect(Collectors.groupingBy(Warning::code, TreeMap::new, Collectors.counting()))
             .entrySet()
@@ -74,7 +88,7 @@ final class StatusCollector implements MultiCollector {
             .map(e -> new Point(e.getValue(), Labels.of("code", e.getKey()))));
     all.gauge(
         "ssyncd_warning_details",
-        "The number of warnings by code, severity, member and subject.",
+        "Number of active warnings by code, severity, member and subject.",
         now.warnings().stream()
             .collect(
                 Collectors.groupingBy(StatusCollector::labels, TreeMap::new, Collectors.counting()))
@@ -102,16 +116,19 @@ final class StatusCollector implements MultiCollector {
 
   private static void address(NodeStatus.AddressStatus now, Metrics all) {
     if (now.track() != null) {
-      all.gauge("ssyncd_track", "The number in keepalived's track file.", number(now.track()));
+      all.gauge(
+          "ssyncd_track",
+          "Value that this member wrote to keepalived's track file.",
+          number(now.track()));
     }
-    all.gauge("ssyncd_vip_here", "1 if the address is on this host.", is(now.vip(), "here"));
+    all.gauge("ssyncd_vip_here", "1 if this host holds the VIP.", is(now.vip(), "here"));
     all.counter(
         "ssyncd_vip_moves",
-        "How often the address came to this host or left it.",
+        "Times that this host gained or lost the VIP.",
         Stream.of(new Point(now.moves(), Labels.EMPTY)));
     all.counter(
         "ssyncd_notify_lines",
-        "Lines of keepalived's FIFO, by whether they were understood.",
+        "Lines read from keepalived's notify FIFO, by whether they could be parsed.",
         Stream.of(
             new Point(now.lines(), Labels.of("understood", "yes")),
             new Point(now.malformed(), Labels.of("understood", "no"))));
@@ -120,24 +137,24 @@ final class StatusCollector implements MultiCollector {
   private static void members(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_member_reachable",
-        "1 if the member answered lately.",
+        "1 if the member is reachable.",
         now.members().stream()
             .map(m -> new Point(m.reachable() ? 1 : 0, Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_lag_entries",
-        "Entries that the member is behind.",
+        "Raft log entries by which the member lags behind.",
         now.members().stream()
             .filter(m -> m.lagEntries() != null)
             .map(m -> new Point(number(m.lagEntries()), Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_clock_offset_seconds",
-        "How far the member's clock is ahead of this node's.",
+        "Estimated offset of the member's clock from this host's clock; positive if it is ahead.",
         now.members().stream()
             .filter(m -> m.clockOffsetMs() != null)
             .map(m -> new Point(number(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_clock_error_seconds",
-        "How far off that estimate may be.",
+        "Maximum error of the estimated clock offset.",
         now.members().stream()
             .filter(m -> m.clockErrorMs() != null)
             .map(m -> new Point(number(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
@@ -146,41 +163,42 @@ final class StatusCollector implements MultiCollector {
   private static void feeds(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_feed_connected",
-        "1 if the process or table behind the feed is in reach.",
+        "1 if this member can reach the local Pound process, xt_recent tables or nftables maps.",
         now.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
     all.gauge(
         "ssyncd_feed_ingesting",
-        "1 if this node ingests the feed.",
+        "1 if this member is ingesting local changes of this farm or record kind.",
         now.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
     all.counter(
         "ssyncd_feed_events",
-        "Changes that the source has seen.",
+        "Changes read from Pound or the kernel.",
         now.feeds().stream().map(f -> new Point(f.events(), f.feed())));
     all.counter(
         "ssyncd_feed_malformed",
-        "Frames or rows that the source could not read.",
+        "Messages from Pound, or rows from the kernel, that could not be parsed.",
         now.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
   private static void adopted(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
-        "Records that were there when this node began to lead and are kept out by policy.",
+        "Local records that existed before this member became leader and are not replicated,"
+            + " because of the adopt setting.",
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
   private static void queues(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_queue_depth",
-        "What waits in a queue.",
+        "Number of items in the queue.",
         now.queues().stream().map(q -> new Point(q.depth(), Labels.of("queue", q.name()))));
     all.gauge(
         "ssyncd_queue_bound",
-        "What may wait in a queue.",
+        "Capacity of the queue.",
         now.queues().stream().map(q -> new Point(q.bound(), Labels.of("queue", q.name()))));
     all.counter(
         "ssyncd_queue_overflows",
-        "How often a queue hit its bound.",
+        "Times that the queue overflowed.",
         now.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.daemon.control.Exit;
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.node.Strangers;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -80,7 +81,7 @@ public final class Background {
       claim(said);
       daemon = launch(said, args);
     } catch (IOException e) {
-      err.println("ssyncd: it cannot be started in the background: " + e);
+      err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.of(e));
       return Exit.CANNOT_CREATE;
     }
     long until = System.nanoTime() + ANSWER.toNanos();
@@ -88,7 +89,7 @@ public final class Background {
       if (daemon.waitFor(POLL.toMillis(), TimeUnit.MILLISECONDS)) {
         relayLast(said, another);
         int exit = daemon.exitValue();
-        err.println("ssyncd: the daemon ended with " + exit + "; its log is " + logFile);
+        err.println("ssyncd: the daemon exited with code " + exit + "; see " + logFile);
         return exit == Exit.OK ? Exit.TRY_AGAIN : exit;
       }
       Optional<JsonNode> answer = ControlQuestion.ask(socket, "ping");
@@ -97,11 +98,11 @@ public final class Background {
       }
     }
     err.println(
-        "ssyncd: the daemon did not answer at "
+        "ssyncd: stopping the daemon, because it did not respond on "
             + socket
             + " within "
             + ANSWER.toSeconds()
-            + " s and is stopped; its log is "
+            + " s; see "
             + logFile);
     daemon.destroy();
     if (!daemon.waitFor(STOP.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -118,19 +119,21 @@ public final class Background {
     } catch (FileAlreadyExistsException e) {
       Optional<String> foreign = Strangers.link(file);
       if (foreign.isPresent()) {
-        throw new IOException(file + " is " + foreign.get() + ": remove it", e);
+        throw new IOException(file + " is " + foreign.get() + "; remove it", e);
       }
     }
   }
 
   private int up(Process daemon, JsonNode answer, Path said) throws InterruptedException {
     if (answer.hasNonNull("waiting")) {
-      err.println("ssyncd: it runs, and is " + answer.path("waiting").asText());
+      err.println(
+          "ssyncd: the daemon is running, but is not in the cluster yet. "
+              + answer.path("waiting").asText());
     }
     long until = System.nanoTime() + MASTER.toNanos();
     while (master && daemon.isAlive() && !leads()) {
       if (System.nanoTime() - until >= 0) {
-        err.println("ssyncd: it runs, but does not lead yet; its log is " + logFile);
+        err.println("ssyncd: the daemon is running, but is not the leader yet; see " + logFile);
         break;
       }
       Thread.sleep(POLL.toMillis());
@@ -172,7 +175,7 @@ public final class Background {
       if (Files.isExecutable(found)) {
         return found;
       }
-      throw new IOException(found + " is not there");
+      throw new IOException("the launcher " + found + " is missing or not executable");
     } catch (URISyntaxException e) {
       throw new IOException(e);
     }
@@ -188,7 +191,7 @@ public final class Background {
       try {
         Files.deleteIfExists(said);
       } catch (IOException e) {
-        err.println("ssyncd: " + said + " cannot be removed: " + e);
+        err.println("ssyncd: cannot remove " + said + ": " + ErrorText.of(e));
       }
     }
   }
@@ -201,7 +204,7 @@ public final class Background {
       err.print(new String(bytes, 0, length, StandardCharsets.UTF_8));
       return length == bytes.length;
     } catch (IOException e) {
-      err.println("ssyncd: what the daemon said is not to be had: " + e);
+      err.println("ssyncd: cannot read the daemon's startup messages: " + ErrorText.of(e));
       return false;
     }
   }

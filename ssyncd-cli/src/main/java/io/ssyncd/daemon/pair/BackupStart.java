@@ -26,7 +26,7 @@ final class BackupStart {
 
   private final PairNode node;
   private final MemberAddress master;
-  private volatile String lastWord = "it has not answered yet";
+  private volatile String lastWord = "no response has arrived yet";
 
   BackupStart(PairNode node, MemberAddress master) {
     this.node = node;
@@ -49,11 +49,14 @@ final class BackupStart {
       if (answer.code() == Introduced.Code.MEMBER) {
         members = answer.members();
       } else {
-        log.warn("{} says: {}", master.text(), Foreign.shown(answer.text()));
+        log.warn(
+            "The master at {} did not confirm that this backup is a member: {}",
+            master.text(),
+            Foreign.shown(answer.text()));
       }
     } catch (IOException e) {
       log.warn(
-          "the master cannot be asked now, so what is known here counts: {}",
+          "The master is unreachable, so this backup starts with its saved member list: {}",
           Foreign.shown(String.valueOf(e.getMessage())));
     }
     node.memory().with(members).write(node.options().dataDir());
@@ -62,16 +65,16 @@ final class BackupStart {
 
   private String rejoin(Identity identity, Introduced answer) {
     String dir = node.options().dataDir().toString();
-    return "the data in "
+    return "This backup cannot rejoin. Its data in "
         + dir
-        + " are of "
+        + " belongs to cluster "
         + identity.cluster()
-        + ", and the master at "
+        + ", but the master at "
         + master.text()
-        + " leads "
+        + " continued alone and now leads cluster "
         + Foreign.shown(answer.cluster())
-        + ": it went on without this node, and what only this node knows is not taken back. To"
-        + " rejoin empty: mv "
+        + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
+        + " "
         + dir
         + " "
         + dir
@@ -127,12 +130,12 @@ final class BackupStart {
     String word = Foreign.shown(told);
     if (!word.equals(lastWord)) {
       lastWord = word;
-      log.warn("waiting for the master at {}: {}", master.text(), word);
+      log.warn("Waiting for the master at {}: {}", master.text(), word);
     }
   }
 
   /** What is waited for, in words. */
   String lastWord() {
-    return "waiting for the master at " + master.text() + ": " + lastWord;
+    return "Waiting for the master at " + master.text() + ": " + lastWord;
   }
 }

@@ -56,7 +56,7 @@ final class ControlQuestion {
     try {
       channel.close();
     } catch (IOException e) {
-      throw new UncheckedIOException("closing a socket cannot fail half-way", e);
+      throw new UncheckedIOException("cannot close the connection to the control socket", e);
     }
   }
 }

@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.settings.ConfigSource;
+import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.log.LogConfig.MemberAddress;
@@ -78,7 +79,12 @@ record PairMemory(
     Path file = file(directory);
     try {
       if (Files.size(file) > MAX_BYTES) {
-        throw new StartRefused(Exit.CONFIGURATION, file + " is none of ours: it is too long");
+        throw new StartRefused(
+            Exit.CONFIGURATION,
+            "The file "
+                + file
+                + " is too large to be the saved options of pair mode. Delete it, and start ssyncd"
+                + " with all options again.");
       }
       return of(ConfigSource.resolve(ConfigSource.parse(file), file));
     } catch (NoSuchFileException e) {
@@ -86,7 +92,11 @@ record PairMemory(
     } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {
       throw new StartRefused(
           Exit.CONFIGURATION,
-          file + " cannot be read: " + e.getMessage() + "; say all options anew, and delete it",
+          "Cannot read the saved options of pair mode in "
+              + file
+              + ": "
+              + ErrorText.of(e)
+              + ". Delete the file, and start ssyncd with all options again.",
           e);
     }
   }
@@ -98,7 +108,7 @@ record PairMemory(
         String text = kept.getString("members." + ConfigUtil.quoteString(name));
         HostPort at =
             HostPort.parse(text, 1)
-                .orElseThrow(() -> new IllegalArgumentException("no address is " + text));
+                .orElseThrow(() -> new IllegalArgumentException("invalid member address " + text));
         members.put(name, new MemberAddress(at.host(), at.port(), false));
       }
     }
@@ -116,7 +126,8 @@ record PairMemory(
 
   /** Replaces what is kept. */
   void write(Path directory) throws StartRefused {
-    StringBuilder text = new StringBuilder("# how ssyncd was started here; ssyncd writes this\n");
+    StringBuilder text =
+        new StringBuilder("# Saved options of pair mode. ssyncd overwrites this file.\n");
     line(text, "master", master);
     line(text, "bind", bind);
     line(text, "key-file", keyFile.map(Path::toString));
@@ -139,7 +150,10 @@ record PairMemory(
       }
       Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     } catch (IOException e) {
-      throw new StartRefused(Exit.CONFIGURATION, file + " cannot be written: " + e, e);
+      throw new StartRefused(
+          Exit.CONFIGURATION,
+          "Cannot save the options of pair mode to " + file + ": " + ErrorText.of(e),
+          e);
     }
   }
 

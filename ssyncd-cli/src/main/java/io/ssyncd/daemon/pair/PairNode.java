@@ -71,13 +71,14 @@ record PairNode(
       if (found.isPresent() && !PairMemory.isIn(directory)) {
         throw new StartRefused(
             Exit.CONFIGURATION,
-            "the data directory "
+            "The data directory "
                 + directory
                 + " belongs to member "
                 + found.get().member()
                 + " of cluster "
                 + found.get().cluster()
-                + ", which a configuration file started; --data-dir names another for a pair");
+                + ", which was started from a configuration file. Use --data-dir to give pair mode"
+                + " another directory.");
       }
       return found;
     } catch (IOException | LogRefusedException e) {
@@ -116,7 +117,7 @@ record PairNode(
         options
             .address()
             .or(() -> before.map(HostPort::host))
-            .orElseThrow(() -> options.wrong("-B needs -a: where the master is"));
+            .orElseThrow(() -> options.wrong("-B requires -a with the master's IP address"));
     int port = options.port().or(() -> before.map(HostPort::port)).orElse(PairOptions.USUAL_PORT);
     return new MemberAddress(resolve(host).getHostAddress(), port, false);
   }
@@ -125,7 +126,7 @@ record PairNode(
     try {
       return InetAddress.getByName(host);
     } catch (IOException e) {
-      throw new StartRefused(Exit.TRY_AGAIN, "this host knows no address of " + host, e);
+      throw new StartRefused(Exit.TRY_AGAIN, "Cannot resolve the host name " + host + ".", e);
     }
   }
 
@@ -160,7 +161,10 @@ record PairNode(
     } catch (IOException e) {
       throw new StartRefused(
           Exit.TRY_AGAIN,
-          "the address that leads to " + other.orElse("the other node") + ": " + e.getMessage(),
+          "Cannot find a local IP address with a route to "
+              + other.orElse("the other member")
+              + ": "
+              + e.getMessage(),
           e);
     }
   }
@@ -170,16 +174,17 @@ record PairNode(
     if (master.isPresent() && master.get().text().equals(own.text())) {
       throw new StartRefused(
           Exit.CONFIGURATION,
-          own.text()
-              + " would be both nodes' address: two on one host need one each, such as --bind"
-              + " 127.0.0.2 here");
+          "Both members would have the address "
+              + own.text()
+              + ". Two members on one host need different addresses; for example, add --bind"
+              + " 127.0.0.2.");
     }
     if (master.isPresent() && resolve(own.host()).isAnyLocalAddress()) {
       throw new StartRefused(
           Exit.CONFIGURATION,
-          "--bind "
+          "The master cannot connect to --bind "
               + own.host()
-              + " is no address by which the master finds this node: name one of this host's");
+              + ". Specify one of this host's IP addresses.");
     }
   }
 
@@ -196,12 +201,13 @@ record PairNode(
     if (!loopback && !memory.insecure()) {
       throw new StartRefused(
           Exit.CONFIGURATION,
-          "a pair that is not on loopback needs a key that both nodes share: --key-file FILE, or "
+          "Pair mode needs a shared key unless both members use loopback. Create one with (umask"
+              + " 077; openssl rand -hex 32 > FILE), copy it to both hosts, and pass --key-file"
+              + " FILE or save it as "
               + PairOptions.USUAL_KEY
-              + ", made by (umask 077; openssl rand -hex 32 > FILE) and copied; or --insecure,"
-              + " and whoever reaches "
+              + ". Alternatively, use --insecure, which lets anyone who can reach "
               + own.text()
-              + " can become a member and rewrite sessions");
+              + " join the cluster and modify sessions.");
     }
     return Optional.empty();
   }
@@ -261,23 +267,25 @@ record PairNode(
     all.add(
         WarningCatalogue.PLAIN_TEXT.with(
             loopback
-                ? "a pair without a file talks in plain text, here over loopback only"
-                : "a pair without a file talks in plain text: whoever can read this network reads"
-                    + " sessions; TLS takes a configuration file"));
+                ? "In pair mode, members communicate in plain text. These members use only"
+                    + " loopback."
+                : "In pair mode, members communicate in plain text, so anyone who can capture the"
+                    + " traffic can read sessions. To use TLS, switch to a configuration file."));
     if (key.isEmpty() && !loopback) {
       all.add(
           WarningCatalogue.NO_KEY.with(
-              "--insecure: whoever reaches "
+              "Because of --insecure, anyone who can reach "
                   + own.text()
-                  + " can become a member and rewrite sessions"));
+                  + " can join the cluster and modify sessions. Use --key-file instead."));
     }
     if (resolve(own.host()).isAnyLocalAddress()) {
       all.add(
           WarningCatalogue.ALL_ADDRESSES.with(
-              "port "
+              "Port "
                   + own.port()
-                  + " is open on all addresses, for nobody said where the backup will be: -a IP"
-                  + " or --bind IP; the first backup that comes decides it for the next start"));
+                  + " is open on all addresses of this host, because neither -a nor --bind was"
+                  + " given. After the first backup joins, the next start listens only on the"
+                  + " address that faces that backup."));
     }
     return all;
   }

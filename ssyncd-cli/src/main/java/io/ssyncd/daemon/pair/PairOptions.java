@@ -27,75 +27,84 @@ public final class PairOptions {
 
   @Option(
       names = {"-M", "--master"},
-      description = "The master of a pair without a file. Over data of a pair: goes on alone.")
+      description =
+          "Run as the master. If the data directory belongs to an existing pair, continue alone"
+              + " with its data.")
   private boolean master;
 
   @Option(
       names = {"-B", "--backup"},
-      description = "The backup of the master at -a.")
+      description = "Run as the backup of the master that -a specifies.")
   private boolean backup;
 
   @Option(
       names = {"-a", "--address"},
       paramLabel = "IP",
-      description = "-B: where the master is. -M: where the backup will be, to listen towards it.")
+      description =
+          "With -B, the master's address. With -M, the backup's address; the master then listens"
+              + " only on the local address that faces the backup.")
   private @Nullable String address;
 
   @Option(
       names = {"-p", "--port"},
       paramLabel = "PORT",
-      description = "Of both nodes (" + USUAL_PORT + ").")
+      description = "The TCP port of both members (default: " + USUAL_PORT + ").")
   private @Nullable Integer port;
 
   @Option(
       names = "--bind",
       paramLabel = "IP[:PORT]",
-      description = "This node's own address; else the one that leads to the other node.")
+      description =
+          "The local address to listen on (default: the address that faces the other member).")
   private @Nullable String bind;
 
   @Option(
       names = "--key-file",
       paramLabel = "FILE",
       description =
-          "The key that both nodes share: 32 bytes or more, its owner's alone"
-              + " (/etc/ssyncd/pair.key if that is there).")
+          "The shared key that authenticates the members. FILE must have at least 32 bytes and be"
+              + " readable only by its owner (default: /etc/ssyncd/pair.key, if it exists).")
   private @Nullable Path keyFile;
 
   @Option(
       names = "--insecure",
-      description = "Without a key between hosts: whoever reaches the port is believed.")
+      description =
+          "Run without a shared key. Anyone who can reach the port can then join and modify"
+              + " sessions.")
   private boolean insecure;
 
   @Option(
       names = "--data-dir",
       paramLabel = "DIR",
       defaultValue = "/var/lib/ssyncd",
-      description = "Where the pair keeps its data (${DEFAULT-VALUE}).")
+      description = "The data directory (default: ${DEFAULT-VALUE}).")
   private Path dataDir = USUAL_DATA;
 
   @Option(
       names = "--socket",
       paramLabel = "PATH",
       defaultValue = "${env:SSYNCD_SOCKET:-/run/ssyncd/ssyncd.sock}",
-      description = "The control socket ($SSYNCD_SOCKET, else ${DEFAULT-VALUE}).")
+      description = "The control socket (default: $SSYNCD_SOCKET, or else ${DEFAULT-VALUE}).")
   private Path socket = Path.of("/run/ssyncd/ssyncd.sock");
 
   @Option(
       names = "--pound-config",
       paramLabel = "PATTERN",
-      description = "Where the pound.cfg of farm %%s is (/etc/pound/%%s.cfg).")
+      description =
+          "The path of each farm's pound.cfg, with %%s for the farm's name (default:"
+              + " /etc/pound/%%s.cfg).")
   private @Nullable String poundConfig;
 
   @Option(
       names = "--pound-sockets",
       paramLabel = "DIR",
-      description = "Where Pound makes its session sockets (/tmp).")
+      description = "The directory of Pound's session sockets (default: /tmp).")
   private @Nullable Path poundSockets;
 
   /** Whether a pair is wanted: if not, no option of this kind may be there. */
   public boolean wanted() {
     if (master && backup) {
-      throw wrong("-M or -B, not both");
+      throw wrong("-M cannot be combined with -B");
     }
     if (!master && !backup) {
       requireNone();
@@ -119,24 +128,24 @@ public final class PairOptions {
           if (value != null) {
             throw wrong(
                 option
-                    + " goes with -M or -B, for a pair without a file; else the configuration file"
-                    + " says");
+                    + " is only valid in pair mode (-M or -B); otherwise, use the configuration"
+                    + " file");
           }
         });
   }
 
   private void check() {
     if (port != null && (port < 1 || port > 65535)) {
-      throw wrong("-p: a port is 1 to 65535, not " + port);
+      throw wrong("-p must be a port between 1 and 65535, not " + port);
     }
     if (insecure && keyFile != null) {
-      throw wrong("--key-file or --insecure, not both");
+      throw wrong("--key-file cannot be combined with --insecure");
     }
     if (bind != null && BindAddress.parse(bind).isEmpty()) {
-      throw wrong("--bind: an address, or an address and :port, not " + bind);
+      throw wrong("--bind must be IP or IP:PORT, not " + bind);
     }
     if (poundConfig != null && !poundConfig.contains("%s")) {
-      throw wrong("--pound-config: a path with %s for the farm's name, not " + poundConfig);
+      throw wrong("--pound-config must be a path with %s for the farm's name, not " + poundConfig);
     }
   }
 

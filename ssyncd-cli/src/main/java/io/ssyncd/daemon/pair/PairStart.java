@@ -61,9 +61,9 @@ public final class PairStart {
       if (stays || waited >= PREDECESSOR.toNanos()) {
         throw new StartRefused(
             Exit.TRY_AGAIN,
-            "the data directory "
+            "The data directory "
                 + options.dataDir()
-                + " is in use by another daemon: ssyncdctl quit ends it");
+                + " is in use by another daemon. Stop that daemon with ssyncdctl quit.");
       }
       Thread.sleep(POLL.toMillis());
     }

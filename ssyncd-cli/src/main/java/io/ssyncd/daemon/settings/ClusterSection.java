@@ -58,7 +58,9 @@ final class ClusterSection {
             "heartbeat", LogConfig.HEARTBEAT, Duration.ofMillis(10), Duration.ofSeconds(20));
     if (heartbeat.multipliedBy(2).compareTo(election) > 0) {
       cluster.wrong(
-          "heartbeat", "is at most half of the election-timeout, or followers lose heart");
+          "heartbeat",
+          "must be at most half of cluster.election-timeout, or followers would start needless"
+              + " elections");
     }
     Durability durability = cluster.word("durability", Durability.FSYNC, Durability.class);
     minFree = cluster.bytes("min-free", minFree, LEAST_MIN_FREE_BYTES, MOST_MIN_FREE_BYTES);
@@ -72,11 +74,15 @@ final class ClusterSection {
     Optional<SharedKey> key = TransportRules.key(cluster);
     Optional<TlsFiles> tls = new TransportRules(warnings).check(cluster, members, self);
     if (!SettingsFile.isName(name)) {
-      cluster.wrong("name", "is letters, digits, dots and hyphens, not \"" + name + "\"");
+      cluster.wrong(
+          "name",
+          "must consist of 1 to 63 letters, digits, dots, hyphens and underscores, not \""
+              + name
+              + "\"");
     }
     cluster.end();
     if (!node.isEmpty() && !members.isEmpty() && !members.containsKey(node)) {
-      ssyncd.wrong("node", "is none of cluster.members: " + members.keySet());
+      ssyncd.wrong("node", "must be one of the names in cluster.members: " + members.keySet());
     }
     if (!members.containsKey(node)) {
       return Optional.empty();
@@ -93,7 +99,8 @@ final class ClusterSection {
       try {
         ranges.add(AddressRange.parse(range));
       } catch (IllegalArgumentException e) {
-        cluster.wrong("allow", "is a list of CIDR ranges such as 10.0.0.0/24; " + e.getMessage());
+        cluster.wrong(
+            "allow", "must be a list of CIDR ranges such as 10.0.0.0/24; " + e.getMessage());
       }
     }
     return ranges;
@@ -107,11 +114,14 @@ final class ClusterSection {
     }
     Section named = cluster.section("members");
     if (named.present() && named.names().isEmpty()) {
-      cluster.wrong("members", "names nobody: lb1 { address = \"10.0.0.1:7777\" }");
+      cluster.wrong("members", "is empty; add members such as lb1 { address = \"10.0.0.1:7777\" }");
     }
     for (String name : named.names()) {
       if (!SettingsFile.isName(name)) {
-        named.wrong(name, "is no member name: letters, digits, dots and hyphens, up to 63");
+        named.wrong(
+            name,
+            "is not a valid member name; use up to 63 letters, digits, dots, hyphens and"
+                + " underscores");
         continue;
       }
       Section member = named.section(name);
@@ -128,12 +138,13 @@ final class ClusterSection {
               });
     }
     if (members.size() > LogConfig.MAX_MEMBERS) {
-      cluster.wrong("members", "are more than " + LogConfig.MAX_MEMBERS);
+      cluster.wrong(
+          "members", "has more than the maximum of " + LogConfig.MAX_MEMBERS + " members");
       members.clear();
     }
     apart(named, members);
     if (!members.isEmpty() && members.values().stream().allMatch(m -> m.witness())) {
-      cluster.wrong("members", "are all witnesses: nobody would keep sessions");
+      cluster.wrong("members", "contains only witnesses; at least one member must be a balancer");
     }
     return members;
   }
@@ -146,7 +157,7 @@ final class ClusterSection {
           if (other != null) {
             named
                 .section(name)
-                .wrong("address", "is " + at.text() + ", which is the address of " + other);
+                .wrong("address", "is " + at.text() + ", which is already the address of " + other);
           }
         });
   }

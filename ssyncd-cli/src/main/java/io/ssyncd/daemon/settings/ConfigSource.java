@@ -18,7 +18,7 @@ public final class ConfigSource {
   private static final char UNKNOWN = '\ufffd';
 
   private static final String NOT_UTF_8 =
-      " has a character that is not UTF-8, as editors write that save in Latin-1 or Windows-1252:"
+      " contains a character that is not valid UTF-8 (the file may be in Latin-1 or Windows-1252);"
           + " save the file as UTF-8";
 
   private ConfigSource() {}
@@ -35,7 +35,7 @@ public final class ConfigSource {
       }
       if (Files.size(file) > SettingsFile.MAX_BYTES) {
         throw new SettingsException(
-            List.of(file + ": has more than " + SettingsFile.MAX_BYTES + " bytes"));
+            List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
       String text = ConfigText.of(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
@@ -49,11 +49,12 @@ public final class ConfigSource {
                   .setIncluder(new ConfigText.Siblings(file)));
     } catch (NoSuchFileException e) {
       throw new SettingsException(
-          List.of(file + ": does not exist; --config names the configuration file"));
+          List.of(
+              file + ": the file does not exist; use --config to specify the configuration file"));
     } catch (AccessDeniedException e) {
-      throw new SettingsException(List.of(file + ": this user may not read it"));
+      throw new SettingsException(List.of(file + ": permission to read the file was denied"));
     } catch (IOException e) {
-      throw new SettingsException(file + ": cannot be read: " + e, e);
+      throw new SettingsException(file + ": the file cannot be read: " + ErrorText.of(e), e);
     } catch (ConfigException e) {
       throw unreadable(file, e);
     }
@@ -92,6 +93,15 @@ public final class ConfigSource {
   private static SettingsException unreadable(Path file, ConfigException e) {
     String where = e.origin() == null ? file.toString() : Section.place(e.origin());
     String what = String.valueOf(e.getMessage()).replaceFirst("^.*?: \\d+: ", "");
-    return new SettingsException(where + ": " + what, e);
+    return new SettingsException(where + ": " + plain(what), e);
+  }
+
+  /** Corrects the parser's word for a brace, and drops the exception names that it quotes. */
+  private static String plain(String message) {
+    return message
+        .replace(
+            "expecting a close parentheses ')' here, not: end of file",
+            "the file ends before a closing } or )")
+        .replaceAll("java\\.[a-z.]+\\.\\w+Exception: ", "");
   }
 }

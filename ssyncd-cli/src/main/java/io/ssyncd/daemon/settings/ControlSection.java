@@ -25,7 +25,7 @@ final class ControlSection {
         }
       }
     } else {
-      control.wrong("mode", "is three octal digits such as \"0660\", not \"" + mode + "\"");
+      control.wrong("mode", "must be three octal digits such as \"0660\", not \"" + mode + "\"");
     }
     Optional<String> group = group(control, "group");
     Optional<String> viewers = group(control, "viewers");
@@ -43,7 +43,7 @@ final class ControlSection {
             .getUserPrincipalLookupService()
             .lookupPrincipalByGroupName(group.get());
       } catch (IOException e) {
-        control.wrong(key, "names no group of this host: " + group.get());
+        control.wrong(key, "names a group that does not exist on this host: " + group.get());
       }
     }
     return group;

@@ -46,7 +46,9 @@ final class DataPlaces {
     if (live && copies) {
       String pool = set.live().substring(0, set.live().indexOf('/'));
       if (!set.copies().startsWith(pool + "/")) {
-        section.wrong("copies", "is not in the pool " + pool + ": a copy goes live by a rename");
+        section.wrong(
+            "copies",
+            "must be in the pool " + pool + ", because a replica is made live by renaming it");
       }
     }
   }
@@ -63,15 +65,15 @@ final class DataPlaces {
     if (name.length() > MOST_ZFS_CHARS
         || !components.stream().allMatch(COMPONENT.asMatchPredicate())) {
       return Optional.of(
-          "is POOL/DATASET, up to "
+          "must be POOL/DATASET with at most "
               + MOST_ZFS_CHARS
-              + " characters, each name a letter or digit and then"
-              + " also _ . : -, not \""
+              + " characters, where each name starts with a letter or digit and may also contain _"
+              + " . : -, not \""
               + name
               + "\"");
     }
     if (components.size() == 1) {
-      return Optional.of("is the root of a pool: name a dataset below " + name);
+      return Optional.of("is the root of a pool; specify a dataset below " + name);
     }
     return datasets.entrySet().stream()
         .filter(other -> holds(name, other.getValue()) || holds(other.getValue(), name))

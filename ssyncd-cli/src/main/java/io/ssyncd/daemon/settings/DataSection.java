@@ -34,7 +34,8 @@ final class DataSection {
   static DataConfig read(Section data, @Nullable LogConfig log, SetPlaces taken) {
     int port = data.integer("port", 7778, 1, 65535);
     if (log != null && log.self().port() == port) {
-      data.wrong("port", "is " + port + ", where this member's log listens: give it another");
+      data.wrong(
+          "port", "is " + port + ", which is already this member's Raft port; choose another port");
     }
     Duration second = Duration.ofSeconds(1);
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
@@ -46,12 +47,13 @@ final class DataSection {
     int streams = data.integer("streams", 2, 1, DataConfig.MOST_STREAMS);
     List<Dataset> sets = sets(data.section("sets"), new DataPlaces(taken));
     if (sets.size() > Dataset.MOST_SETS) {
-      data.wrong("sets", "are more than " + Dataset.MOST_SETS);
+      data.wrong("sets", "has more than the maximum of " + Dataset.MOST_SETS + " datasets");
     }
     if (!sets.isEmpty() && log != null && log.tls().isEmpty()) {
       data.wrong(
           "sets",
-          "travel by TLS alone: give cluster.tls certificates (ssyncd tls init makes them)");
+          "requires TLS; create certificates with ssyncd tls init and configure them in"
+              + " cluster.tls");
     }
     data.end();
     return new DataConfig(port, every, keep, away, minFree, limit, streams, sets);
@@ -74,11 +76,10 @@ final class DataSection {
     if (all > Retention.MOST_GENERATIONS) {
       data.wrong(
           "keep",
-          "comes to "
+          "adds up to "
               + all
-              + " generations, defaults included; a set has "
-              + Retention.MOST_GENERATIONS
-              + " at most");
+              + " generations, including defaults; the maximum is "
+              + Retention.MOST_GENERATIONS);
     }
   }
 
@@ -86,7 +87,7 @@ final class DataSection {
     String text = data.string("min-free", "10 %");
     Matcher percent = PERCENT.matcher(text);
     if (!percent.matches()) {
-      data.wrong("min-free", "is 0 % to 99 %, not \"" + text + "\"");
+      data.wrong("min-free", "must be between 0 % and 99 %, not \"" + text + "\"");
       return 0;
     }
     return Integer.parseInt(percent.group(1));
@@ -96,7 +97,9 @@ final class DataSection {
     String text = data.string("limit", "50 MB/s");
     long bytes = text.endsWith("/s") ? bytes(text.substring(0, text.length() - 2)) : 0;
     if (bytes < LEAST_BYTES_PER_SECOND && !text.equals("off")) {
-      data.wrong("limit", "is off, or 1 kB/s or more, such as 50 MB/s, not \"" + text + "\"");
+      data.wrong(
+          "limit",
+          "must be off or a rate of at least 1 kB/s, such as 50 MB/s, not \"" + text + "\"");
     }
     return bytes;
   }
@@ -114,7 +117,9 @@ final class DataSection {
     List<Dataset> sets = new ArrayList<>();
     for (String name : named.names()) {
       if (!Dataset.NAME.matcher(name).matches()) {
-        named.wrong(name, "is no name of a set: letters, digits, hyphens, _, up to 48");
+        named.wrong(
+            name,
+            "is not a valid dataset name; use up to 48 letters, digits, hyphens and underscores");
         continue;
       }
       Section set = named.section(name);
@@ -124,7 +129,7 @@ final class DataSection {
       List<String> unreplicated = unreplicated(set);
       set.end();
       if (zfs.isPresent() == btrfs.isPresent()) {
-        named.wrong(name, "has either zfs = POOL/DATASET or btrfs = /PATH");
+        named.wrong(name, "must set exactly one of zfs = POOL/DATASET and btrfs = /PATH");
       } else if (!copies.isEmpty()) {
         Dataset dataset =
             zfs.isPresent()
@@ -145,7 +150,7 @@ final class DataSection {
       if (Stream.of(path.split("/", -1)).anyMatch(name -> name.matches("\\.{0,2}"))) {
         set.wrong(
             "unreplicated",
-            "takes paths relative to the set, such as var/cache, not \"" + written + "\"");
+            "must list paths relative to the dataset, such as var/cache, not \"" + written + "\"");
       }
       paths.add(path);
     }

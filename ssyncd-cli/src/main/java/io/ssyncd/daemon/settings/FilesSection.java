@@ -46,11 +46,14 @@ final class FilesSection {
       if (SettingsFile.isName(name)) {
         set(name, named.section(name)).ifPresent(sets::add);
       } else {
-        named.wrong(name, "is no name of a set: letters, digits, dots, hyphens, _, up to 63");
+        named.wrong(
+            name,
+            "is not a valid file set name; use up to 63 letters, digits, dots, hyphens and"
+                + " underscores");
       }
     }
     if (sets.size() > FileSet.MOST_SETS) {
-      files.wrong("sets", "are more than " + FileSet.MOST_SETS);
+      files.wrong("sets", "has more than the maximum of " + FileSet.MOST_SETS + " file sets");
     }
     if (!sets.isEmpty() && log != null && TransportRules.isReadable(log)) {
       exposed(files, plainText);
@@ -63,14 +66,14 @@ final class FilesSection {
     if (plainText) {
       warnings.add(
           WarningCatalogue.FILES_PLAIN_TEXT.with(
-              "files travel between members in plain text, private keys too: whoever can read this"
-                  + " network has them, and whoever can change what is on its way is root on all"
-                  + " members"));
+              "File sets are replicated without encryption. Anyone who can capture that traffic can"
+                  + " read the files, including private keys, and anyone who can modify it can"
+                  + " become root on every member. Configure cluster.tls."));
     } else {
       files.wrong(
           "sets",
-          "would travel in plain text: give cluster.tls certificates (ssyncd tls init makes them),"
-              + " or say files.plain-text = true");
+          "would be replicated in plain text; configure cluster.tls (ssyncd tls init creates the"
+              + " certificates), or set files.plain-text = true");
     }
   }
 
@@ -88,7 +91,7 @@ final class FilesSection {
     }
     String collect = set.string("collect", "auto");
     if (!Set.of("auto", "by-hand").contains(collect)) {
-      set.wrong("collect", "is one of [auto, by-hand], not \"" + collect + "\"");
+      set.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
     List<String> only = only(set);
     List<String> exclude = exclude(set, path);
@@ -116,7 +119,7 @@ final class FilesSection {
   private List<String> members(Section set) {
     List<String> members = set.strings("members", List.of());
     if (members.isEmpty() && set.has("members")) {
-      set.wrong("members", "names nobody; without it all members hold the set but witnesses");
+      set.wrong("members", "is empty; remove it to replicate the file set to all balancers");
     }
     Set<String> seen = new HashSet<>();
     for (String member : members) {
@@ -125,9 +128,10 @@ final class FilesSection {
         set.wrong("members", "names " + member + " twice");
       } else if (log != null && known == null) {
         set.wrong(
-            "members", "names " + member + ", none of cluster.members: " + log.members().keySet());
+            "members",
+            "names " + member + ", which is not in cluster.members: " + log.members().keySet());
       } else if (known != null && known.witness()) {
-        set.wrong("members", "names " + member + ", a witness: it votes, and holds no files");
+        set.wrong("members", "names " + member + ", which is a witness and cannot hold files");
       }
     }
     return members;
@@ -144,7 +148,8 @@ final class FilesSection {
     }
     String program = command.isEmpty() ? "" : command.get(0);
     if (!program.startsWith("/") || program.indexOf('\0') >= 0) {
-      set.wrong(key, "is a program by its absolute path, or a list of one and its arguments");
+      set.wrong(
+          key, "must be the absolute path of a program, or a list of that path and its arguments");
       return List.of();
     }
     programs.put(key, Path.of(program));
@@ -154,7 +159,7 @@ final class FilesSection {
               why ->
                   warnings.add(
                       WarningCatalogue.FILES_PROGRAM.with(
-                          set.name(key) + " cannot be run as it is: " + why)));
+                          "The program in " + set.name(key) + " cannot be run: " + why)));
     }
     return command;
   }
@@ -181,8 +186,8 @@ final class FilesSection {
             "only",
             "has \""
                 + each
-                + "\": give a name directly in path, such as \"haproxy.cfg\" or \"*.map\". A"
-                + " directory is selected with everything in it");
+                + "\": each pattern must match names directly inside the file set's path, such as"
+                + " \"haproxy.cfg\" or \"*.map\". A directory is selected with everything in it");
       }
     }
     return only;
@@ -197,12 +202,18 @@ final class FilesSection {
     for (String each : exclude) {
       String what = "has \"" + each + "\"";
       if (each.matches("[*/]*")) {
-        set.wrong("exclude", what + ", which leaves nothing of the set");
+        set.wrong("exclude", what + ", which would exclude the whole file set");
       } else if (each.contains("**")) {
-        set.wrong("exclude", what + ": name the directory, which is left alone with all in it");
+        set.wrong(
+            "exclude",
+            what + ": ** is not supported; name the directory to exclude it with all its contents");
       } else if (path.isAbsolute() && each.startsWith(path + "/")
           || List.of(each.split("/")).contains("..")) {
-        set.wrong("exclude", what + ": say it from path on, such as \"cache/\" or \"*.state\"");
+        set.wrong(
+            "exclude",
+            what
+                + ": write the pattern relative to the file set's path, such as \"cache/\" or"
+                + " \"*.state\"");
       } else if (each.length() > MOST_PATTERN_CHARS) {
         set.wrong("exclude", "has a pattern of more than " + MOST_PATTERN_CHARS + " characters");
       }

@@ -19,11 +19,12 @@ final class HooksSection {
       if (hooks.has(key)) {
         List<String> command = hooks.oneOrMore(key);
         if (command.isEmpty() || command.get(0).isEmpty()) {
-          hooks.wrong(key, "is a program, or a list of one and its arguments");
+          hooks.wrong(
+              key, "must be the path of a program, or a list of that path and its arguments");
           continue;
         }
         ProgramFile.objection(command.get(0))
-            .ifPresent(why -> hooks.wrong(key, "cannot be: " + why));
+            .ifPresent(why -> hooks.wrong(key, "cannot be run: " + why));
         commands.put(event, command);
       }
     }

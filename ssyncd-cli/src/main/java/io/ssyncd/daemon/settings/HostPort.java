@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  */
 public record HostPort(String host, int port) {
   /** How an address is written, for messages. */
-  public static final String EXPECTED = "is host:port, an IPv6 address in brackets";
+  public static final String EXPECTED = "must be HOST:PORT (with an IPv6 address in brackets)";
 
   private static final Pattern FORM =
       Pattern.compile("(?:\\[([0-9A-Fa-f:.%]+)]|([A-Za-z0-9._-]+)):([0-9]{1,5})");

@@ -38,7 +38,7 @@ record KindSection(
     }
     return Optional.of(
         WarningCatalogue.SECTION_NOT_ENABLED.with(
-            "The section %1$s lacks enabled = true, so this member does not replicate its records by itself. Set %1$s.enabled = true, or false if that is intended."
+            "The section %1$s lacks enabled = true, so this member does not replicate those records automatically. Set %1$s.enabled = true, or false if that is intended."
                 .formatted(kind.word())));
   }
 
@@ -55,7 +55,7 @@ record KindSection(
           exceptions.put(feed, MaterialiseWord.read(farm) == MaterialiseWord.CONTINUOUS);
         }
       } catch (IllegalArgumentException e) {
-        farms.wrong(name, "is no farm: " + e.getMessage());
+        farms.wrong(name, "is not a valid farm name: " + e.getMessage());
       }
     }
     return new KindSection(

@@ -29,7 +29,7 @@ final class LegacySection {
       if (path.isAbsolute()) {
         socket = Optional.of(path);
       } else {
-        control.wrong("legacy-socket", "is an absolute path, not " + path);
+        control.wrong("legacy-socket", "must be an absolute path, not " + path);
       }
     }
     if (!legacy.present()) {
@@ -46,13 +46,14 @@ final class LegacySection {
         at ->
             warnings.add(
                 WarningCatalogue.OLD_BACKUPS.with(
-                    "whoever comes from "
+                    "Any client in "
                         + allow
-                        + " to "
+                        + " that connects to "
                         + at.host()
                         + ":"
                         + at.port()
-                        + " is told of all sessions, keys included, in plain text")));
+                        + " (legacy.listen) receives all sessions and their keys without"
+                        + " encryption. Remove the section legacy after the migration.")));
     return new Settings.Legacy(
         socket, listen.map(at -> InetSocketAddress.createUnresolved(at.host(), at.port())), allow);
   }
@@ -60,8 +61,7 @@ final class LegacySection {
   private static void requireItsOwn(Section legacy, HostPort at, @Nullable LogConfig log) {
     if (log != null && log.self().port() == at.port()) {
       legacy.wrong(
-          "listen",
-          "needs a port of its own: " + at.port() + " is that of the cluster on this member");
+          "listen", "needs its own port, because " + at.port() + " is this member's Raft port");
     }
   }
 
@@ -71,16 +71,20 @@ final class LegacySection {
       try {
         AddressRange range = AddressRange.parse(text);
         if (range.prefix() == 0) {
-          legacy.wrong("allow", "names the old backups, not everybody: " + text);
+          legacy.wrong(
+              "allow",
+              "must list only the legacy backups, but this range matches every address: " + text);
         } else {
           ranges.add(range);
         }
       } catch (IllegalArgumentException e) {
-        legacy.wrong("allow", "is a list of addresses or CIDR ranges; " + e.getMessage());
+        legacy.wrong("allow", "must be a list of IP addresses or CIDR ranges; " + e.getMessage());
       }
     }
     if (ranges.isEmpty()) {
-      legacy.wrong("allow", "is missing: the addresses of the old backups, such as [\"10.0.0.2\"]");
+      legacy.wrong(
+          "allow",
+          "is missing; list the IP addresses of the legacy backups, such as [\"10.0.0.2\"]");
     }
     return ranges;
   }

@@ -20,7 +20,7 @@ enum MaterialiseWord {
       }
     }
     List<String> words = Arrays.stream(values()).map(MaterialiseWord::word).toList();
-    section.wrong("materialise", "is one of " + words + ", not \"" + text + "\"");
+    section.wrong("materialise", "must be one of " + words + ", not \"" + text + "\"");
     return CONTINUOUS;
   }
 

@@ -26,7 +26,7 @@ final class PromotionSection {
           write::add,
           () ->
               promotion.wrong(
-                  "write", "names " + String.join(" and ", words) + ", not \"" + word + "\""));
+                  "write", "may list only " + String.join(", ", words) + ", not \"" + word + "\""));
     }
     List<InetAddress> vip = new ArrayList<>();
     for (String address : promotion.strings("vip", List.of())) {
@@ -36,7 +36,7 @@ final class PromotionSection {
         }
         vip.add(InetAddress.getByName(address));
       } catch (UnknownHostException e) {
-        promotion.wrong("vip", "is a list of addresses; \"" + address + "\" is none");
+        promotion.wrong("vip", "must be a list of IP addresses, but contains \"" + address + "\"");
       }
     }
     Optional<Path> trackFile =
@@ -48,7 +48,7 @@ final class PromotionSection {
             "deadline", Promotion.DEADLINE, Duration.ofMillis(100), Duration.ofHours(1));
     Gate gate = promotion.word("gate", Gate.PRIORITY, Gate.class);
     if (gate == Gate.STRICT && trackFile.isEmpty()) {
-      promotion.wrong("gate", "is strict, but needs track-file: keepalived is told there");
+      promotion.wrong("gate", "is strict, which requires promotion.track-file");
     }
     Following following = following(promotion, vip, trackFile);
     promotion.end();
@@ -63,12 +63,17 @@ final class PromotionSection {
             : Optional.empty();
     List<String> instances = promotion.strings("instances", List.of());
     if (!instances.isEmpty() && fifo.isEmpty()) {
-      promotion.wrong("instances", "needs notify-fifo: nobody else speaks of instances");
+      promotion.wrong(
+          "instances",
+          "requires promotion.notify-fifo, through which keepalived reports its VRRP instances");
     }
     boolean watches = !vip.isEmpty() || fifo.isPresent();
     boolean follow = promotion.bool("follow-vip", watches && trackFile.isEmpty());
     if (follow && !watches) {
-      promotion.wrong("follow-vip", "needs vip or notify-fifo, to know where the address is");
+      promotion.wrong(
+          "follow-vip",
+          "requires promotion.vip or promotion.notify-fifo, so that ssyncd can tell which host"
+              + " holds the VIP");
     }
     Duration holdDown =
         promotion.duration(

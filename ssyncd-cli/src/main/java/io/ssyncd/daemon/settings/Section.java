@@ -126,7 +126,7 @@ final class Section implements KindSettings {
       ConfigObject before = asWritten(key) instanceof ConfigObject same ? same : null;
       return new Section(pathOf(key), found, before, found.origin(), problems, asked, values);
     }
-    problem(value.origin(), key, "is a section: " + key + " { ... }");
+    problem(value.origin(), key, "must be a section: " + key + " { ... }");
     return new Section(pathOf(key), null, null, value.origin(), problems, asked, values);
   }
 
@@ -170,7 +170,7 @@ final class Section implements KindSettings {
   public int integer(String key, int fallback, int least, int most) {
     asked.read(pathOf(key), "number, " + least + " to " + most, Integer.toString(fallback));
     int number = scalar(key, fallback, () -> atomic(key).getInt("v"));
-    return within(key, number, fallback, number >= least && number <= most, least + " to " + most);
+    return within(key, number, fallback, number >= least && number <= most, least + " and " + most);
   }
 
   /** A size such as {@code 64 MiB}, in bytes. */
@@ -181,19 +181,27 @@ final class Section implements KindSettings {
         SettingsReference.text(fallback));
     long size = scalar(key, fallback, () -> atomic(key).getBytes("v"));
     return within(
-        key, size, fallback, size >= least && size <= most, least + " to " + most + " bytes");
+        key,
+        size,
+        fallback,
+        size >= least && size <= most,
+        SettingsReference.text(least) + " and " + SettingsReference.text(most));
   }
 
   @Override
   public Duration duration(String key, Duration fallback, Duration least, Duration most) {
     asked.read(
         pathOf(key),
-        "time, " + SettingsReference.text(least) + " to " + SettingsReference.text(most),
+        "duration, " + SettingsReference.text(least) + " to " + SettingsReference.text(most),
         SettingsReference.text(fallback));
     Duration time = scalar(key, fallback, () -> atomic(key).getDuration("v"));
     boolean fits = time.compareTo(least) >= 0 && time.compareTo(most) <= 0;
     return within(
-        key, time, fallback, fits, least.toMillis() + " ms to " + most.toMillis() + " ms");
+        key,
+        time,
+        fallback,
+        fits,
+        SettingsReference.text(least) + " and " + SettingsReference.text(most));
   }
 
   @Override
@@ -203,7 +211,7 @@ final class Section implements KindSettings {
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
-      problem(originOf(key), key, "is no path: " + e.getReason());
+      problem(originOf(key), key, "is not a valid path: " + e.getReason());
       return Path.of(fallback);
     }
   }
@@ -243,7 +251,7 @@ final class Section implements KindSettings {
     for (E constant : type.getEnumConstants()) {
       words.add(constant.name().toLowerCase(Locale.ROOT));
     }
-    problem(originOf(key), key, "is one of " + words + ", not \"" + text + "\"");
+    problem(originOf(key), key, "must be one of " + words + ", not \"" + text + "\"");
     return fallback;
   }
 
@@ -288,7 +296,7 @@ final class Section implements KindSettings {
   private Config atomic(String key) {
     ConfigValue value = value(key);
     if (value == null) {
-      throw new IllegalStateException(key + " was looked at before it was looked for");
+      throw new IllegalStateException(key + " was read although it is not set");
     }
     return value.atKey("v");
   }
@@ -321,7 +329,7 @@ final class Section implements KindSettings {
     if (fits) {
       return value;
     }
-    problem(originOf(key), key, "is " + range + ", not " + string(key, ""));
+    problem(originOf(key), key, "must be between " + range + ", not " + string(key, ""));
     return fallback;
   }
 

@@ -62,7 +62,7 @@ final class SetPlaces {
   /**
    * No set may hold this file.
    *
-   * @param name what it is, in words that go on after "holds"
+   * @param name what it is, in words that go on after "must not contain"
    */
   SetPlaces without(String name, Path file) {
     own.put(name, file.toAbsolutePath());
@@ -84,8 +84,10 @@ final class SetPlaces {
    */
   Optional<String> objection(String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
-        ? Optional.of("is no directory: name the one that it is in, and select the file with only")
-        : take("that of set " + name, path, programs);
+        ? Optional.of(
+            "is not a directory; to replicate one file, set path to its directory and list the file"
+                + " in the key only")
+        : take("the path of file set " + name, path, programs);
   }
 
   /**
@@ -95,31 +97,32 @@ final class SetPlaces {
    */
   Optional<String> take(String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
-      return Optional.of("is an absolute path, not " + path);
+      return Optional.of("must be an absolute path, not " + path);
     }
     if (!path.normalize().equals(path)) {
-      return Optional.of("goes up and down; say " + path.normalize());
+      return Optional.of("must not contain . or .. components; write " + path.normalize());
     }
     Path real = real(path);
     if (SYSTEM.contains(path) || SYSTEM.contains(real)) {
-      return Optional.of("is a directory of the system, " + real + ": name one below it");
+      return Optional.of("is the system directory " + real + "; specify a subdirectory");
     }
     if (OF_THE_KERNEL.stream().anyMatch(real::startsWith)) {
-      return Optional.of("is the kernel's, " + real + ": it has no files to keep");
+      return Optional.of(
+          "is in a virtual file system of the kernel (" + real + "), which cannot be replicated");
     }
     if (overlap(path, data)) {
       return Optional.of("overlaps with data-dir, " + data);
     }
     Map<String, Path> all = new LinkedHashMap<>(own);
-    programs.forEach((key, program) -> all.put("the program of its " + key, program));
+    programs.forEach((key, program) -> all.put("its own " + key + " program", program));
     for (Map.Entry<String, Path> each : all.entrySet()) {
       if (holds(path, each.getValue())) {
         return Optional.of(
-            "holds "
+            "must not contain "
                 + each.getKey()
                 + ", "
                 + each.getValue()
-                + ": other members could change what this daemon does");
+                + ", because other members could then change what this daemon does");
       }
     }
     for (Map.Entry<String, Path> other : sets.entrySet()) {

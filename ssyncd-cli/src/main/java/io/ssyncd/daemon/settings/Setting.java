@@ -15,4 +15,15 @@ public record Setting(String path, String type, String fallback, boolean require
     String rest = required ? "; required" : fallback.isEmpty() ? "" : "; default " + fallback;
     return Character.toUpperCase(type.charAt(0)) + type.substring(1) + rest + ".";
   }
+
+  /** The first component of the path; empty for a top-level key. */
+  public String section() {
+    int dot = path.indexOf('.');
+    return dot < 0 ? "" : path.substring(0, dot);
+  }
+
+  /** Whether {@code reload} applies a change to this key without a restart. */
+  public boolean reloadable() {
+    return ReloadableKeys.contains(path);
+  }
 }

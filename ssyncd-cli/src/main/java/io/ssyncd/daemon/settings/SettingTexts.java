@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.settings;
 
+import io.ssyncd.daemon.hooks.HookEvent;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,176 +36,275 @@ final class SettingTexts {
   }
 
   private static void top() {
-    add("node", "This node's name: one of cluster.members.");
+    add("node", "This member's name. It must be one of the names in cluster.members.");
     add(
         "data-dir",
-        "Where the log and its snapshots are kept: some hundred MB. It is made, for the daemon's"
-            + " user alone. Two daemons on one directory are refused.");
+        "The directory for the Raft log and its snapshots, which need a few hundred MB. The daemon"
+            + " creates it, accessible only to its own user. Two daemons cannot share one"
+            + " directory.");
   }
 
   private static void control() {
     add(
         "control.socket",
-        "Where ssyncdctl finds the daemon. The directory is made if it is missing.");
-    add("control.mode", "Who may connect to it, as chmod has it. Who may can clear the cluster.");
+        "The Unix socket that ssyncdctl connects to. The daemon creates its directory if"
+            + " necessary.");
+    add(
+        "control.mode",
+        "The permissions of the control socket. Every user who can connect can control the cluster"
+            + " and delete its records.");
     add(
         "control.group",
-        "The group that socket and directory belong to; else the daemon's own. Its members may do"
-            + " everything, but see keys that are passwords.");
-    add("control.viewers", "A group that may only look, by a socket of its own beside that one.");
+        "The group that owns the control socket and its directory. Its users can run every command,"
+            + " but cannot see session keys that may be passwords.");
+    add(
+        "control.viewers",
+        "A group with read-only access. It gets its own socket next to control.socket.");
     add(
         "control.secrets",
-        "A group that may do everything, see keys that are passwords, look for them and save them;"
-            + " by a socket of its own.");
+        "A group that can run every command, and can also see, search for and save session keys"
+            + " that may be passwords. It gets its own socket next to control.socket.");
   }
 
   private static void legacy() {
     add(
         "control.legacy-socket",
-        "Where the old tool is answered, such as /tmp/ssyncd_path, for its owner alone; off where"
-            + " it is not there.");
+        "The socket on which to serve the legacy tool (the ssyncdctl of the C++ ssyncd), usually"
+            + " /tmp/ssyncd_path. Only the socket's owner can connect. If this is not set, the"
+            + " legacy tool is not served.");
     add(
         "legacy.listen",
-        "Where backups of an old pair are told of sessions while one moves over, host:port; a port"
-            + " of its own, plain text.");
-    add("legacy.allow", "Addresses, or ranges of them, that may come there.");
+        "The address on which the leader sends sessions, unencrypted, to backups that still run the"
+            + " C++ ssyncd during a migration. The port must differ from the Raft port. Required if"
+            + " the section legacy is present.");
+    add(
+        "legacy.allow",
+        "The IP addresses or CIDR ranges that may connect to legacy.listen. Required if the section"
+            + " legacy is present.");
   }
 
   private static void cluster() {
-    add("cluster.name", "Members of a cluster of another name are refused.");
+    add(
+        "cluster.name",
+        "The cluster's name. Connections from members with a different cluster name are refused.");
     add(
         "cluster.members.NAME.address",
-        "Where this member's log listens, host:port. The members count when the cluster begins;"
-            + " after that ssyncdctl member changes them, and these find it.");
-    add("cluster.members.NAME.witness", "It votes only, without a Pound: the third of two.");
-    add("cluster.election-timeout", "A leader that is silent for so long is replaced.");
-    add("cluster.heartbeat", "How often it is heard at least; at most half of that.");
+        "The address on which this member listens for Raft traffic. cluster.members defines the"
+            + " membership only when the cluster first starts. After that, use ssyncdctl member to"
+            + " add or remove members; editing the list does not change the membership.");
+    add(
+        "cluster.members.NAME.witness",
+        "Whether this member is a witness, which votes but never serves traffic. A witness lets a"
+            + " cluster with two balancers keep its quorum when one fails.");
+    add(
+        "cluster.election-timeout",
+        "Followers elect a new leader after this long without contact from the current leader.");
+    add(
+        "cluster.heartbeat",
+        "The interval between the leader's heartbeats. It must be at most half of"
+            + " cluster.election-timeout.");
     add(
         "cluster.durability",
-        "With fsync nothing counts before it is on the disk. os leaves the writing to the kernel:"
-            + " faster, and survives everything but a loss of power.");
+        "When a member acknowledges a log entry. fsync waits until the entry is on disk. os does"
+            + " not wait, which is faster, but a power failure or kernel crash can lose the latest"
+            + " entries.");
     add(
         "cluster.min-free",
-        "With less space on the disk of data-dir this node hands leadership on and waits for room;"
-            + " at twice of it status warns.");
+        "The minimum free space on the file system of data-dir. Below it, the member gives up"
+            + " leadership and leaves the cluster until space is freed. Below twice this value,"
+            + " ssyncdctl status shows a warning.");
     add(
         "cluster.allow",
-        "Ranges of addresses that may connect beside the members' own, such as 10.0.0.0/24.");
+        "CIDR ranges, such as 10.0.0.0/24, that may connect to the Raft port in addition to the"
+            + " members' own addresses.");
     add(
         "cluster.key-file",
-        "A key that members in plain text share, and prove to each other: else any user of a"
-            + " member's host can speak as that member. 32 bytes or more, such as openssl rand -hex"
-            + " 32 prints, the same on all, for the daemon's user alone. Read at the start. Members"
-            + " with it do not talk to those without: a cluster that runs gets it member by member,"
-            + " the leader last, and has no majority while the second of three starts.");
-    add("cluster.digest-interval", "How often the members' tables are compared while they change.");
+        "A shared key that authenticates members when TLS is disabled. Without it, any local user"
+            + " on a member's host can impersonate that member. The file must have at least 32"
+            + " bytes (openssl rand -hex 32), be identical on all members, and be readable only by"
+            + " the daemon's user. Members with a key cannot communicate with members without one."
+            + " To add a key to a running cluster, restart the members one at a time, the leader"
+            + " last; a cluster of three has no quorum while the second member restarts.");
+    add(
+        "cluster.digest-interval",
+        "How often the members compare digests of their replicated state while it is changing.");
     add(
         "cluster.clock-limit",
-        "If a member's clock differs from this one's by more, status warns.");
+        "ssyncdctl status shows a warning if another member's clock differs from this host's clock"
+            + " by more than this.");
     add(
         "cluster.tls.enabled",
-        "No is plain text: whoever can write to that network can forge sessions. Without a tls"
-            + " section only members on loopback start.");
-    add("cluster.tls.certificate", "This member's certificate, PEM; ssyncd tls makes it.");
-    add("cluster.tls.key", "Its key, PEM, for the daemon's user alone.");
-    add("cluster.tls.ca", "The authority that all members' certificates are of, PEM.");
+        "Whether members use TLS. Without TLS, anyone with access to the network path can read or"
+            + " forge sessions. The section cluster.tls may be omitted only if all members use"
+            + " loopback addresses.");
+    add(
+        "cluster.tls.certificate",
+        "This member's certificate in PEM format, as created by ssyncd tls init. Required with"
+            + " TLS.");
+    add(
+        "cluster.tls.key",
+        "This member's private key in PEM format. Only the daemon's user should be able to read it."
+            + " Required with TLS.");
+    add(
+        "cluster.tls.ca",
+        "The certificate, in PEM format, of the CA that signed all members' certificates. Required"
+            + " with TLS.");
   }
 
   private static void promotion() {
-    add("promotion.write", "What a new leader writes before it collects, in this order.");
+    add(
+        "promotion.write",
+        "The record kinds that a new leader writes to Pound or the kernel before it starts to"
+            + " ingest changes, in this order.");
     add(
         "promotion.vip",
-        "The addresses that traffic comes to: a node collects only while it has one of them.");
+        "The VIPs that receive client traffic. If this is set, the leader ingests changes only"
+            + " while it holds one of them.");
     add(
         "promotion.track-file",
-        "keepalived adds the number in it to its priority: 100 ready, 50 degraded, 0 not ready.");
+        "The file in which ssyncd reports this member's readiness to keepalived, which adds the"
+            + " number to its VRRP priority: 100 for ready, 50 for degraded and 0 for not ready.");
     add(
         "promotion.deadline",
-        "After so long a leader that is not done is degraded, not waited for.");
-    add("promotion.gate", "With strict a node that is not ready says -254: no address there.");
-    add("promotion.notify-fifo", "Where keepalived says what becomes of its instances.");
-    add("promotion.instances", "Those of its instances that count; all if there is no list.");
+        "How long a new leader may take to write all records to Pound and the kernel. After this"
+            + " time, the leader reports itself as degraded and serves with the records that it has"
+            + " written.");
+    add(
+        "promotion.gate",
+        "What a member that is not ready writes to the track file. priority writes 0, so the member"
+            + " can still get the VIP if no other member is better. strict writes -254, which puts"
+            + " keepalived into the FAULT state and keeps the VIP away.");
+    add(
+        "promotion.notify-fifo",
+        "The FIFO to which keepalived writes the state changes of its VRRP instances. ssyncd reads"
+            + " it to learn whether this host holds the VIP.");
+    add("promotion.instances", "The VRRP instances in promotion.notify-fifo that ssyncd follows.");
     add(
         "promotion.follow-vip",
-        "Whether the node that the address comes to asks for leadership. Yes where vip or"
-            + " notify-fifo is there, and no track-file.");
-    add("promotion.hold-down", "How long an address has to stay before it takes leadership again.");
+        "Whether a member requests leadership when it gets the VIP. The default is true if"
+            + " promotion.vip or promotion.notify-fifo is set and promotion.track-file is not."
+            + " Otherwise the default is false.");
+    add(
+        "promotion.hold-down",
+        "If the VIP flaps, it must stay on one member for this long before leadership follows it"
+            + " again.");
   }
 
   private static void files() {
     add(
         "files.plain-text",
-        "Whether files may travel between hosts without cluster.tls: whoever reads that network has"
-            + " your private keys then.");
+        "Whether to allow file sets to be replicated between hosts without TLS. Anyone who can"
+            + " capture that traffic can then read the files, including private keys.");
     add(
         "files.sets.NAME.path",
-        "A directory that all members of the set hold equally. Neither one of the system nor one"
-            + " with files of ssyncd's own.");
-    add("files.sets.NAME.members", "Who holds it; else all members but witnesses.");
+        "The directory to keep identical on the file set's members. It must not be a system"
+            + " directory such as /etc, and must not contain ssyncd's own files.");
+    add("files.sets.NAME.members", "The members that hold this file set.");
     add(
         "files.sets.NAME.check",
-        "A program that says by its exit code whether the files are good, or a list of it and its"
-            + " arguments. It finds them at path, before they are there for others. Nothing goes"
-            + " live that it refuses on any member.");
+        "A program that validates a new version and exits with 0 to accept it. The program sees the"
+            + " new files at the file set's path, while other processes still see the old ones. A"
+            + " version goes live only if no member's check rejects it.");
     add(
         "files.sets.NAME.reload",
-        "A program that has the service read them anew: on one member after the other, the one with"
-            + " the service address last.");
+        "A program that makes the service load a new version. It runs on one member at a time, and"
+            + " on the VIP holder last.");
     add(
         "files.sets.NAME.collect",
-        "auto or by-hand. With by-hand an edit stays on its host, and is reported, until ssyncdctl"
-            + " files write.");
+        "How local edits are published. auto publishes them automatically. by-hand only reports"
+            + " them, until you run ssyncdctl files write.");
     add(
         "files.sets.NAME.only",
-        "Names directly in path, with * and ?. If given, nothing else there is replicated or"
-            + " changed.");
+        "Patterns for the names directly inside the file set's path that are replicated; * and ?"
+            + " are wildcards. If this is set, ssyncd neither replicates nor changes anything else"
+            + " in the directory.");
     add(
         "files.sets.NAME.exclude",
-        "Names, or paths below path, that are left alone on each member, with * and ?; temporary"
-            + " files of editors are anyway.");
-    add("files.sets.NAME.settle", "Edits are taken once nothing has changed for so long.");
-    add("files.sets.NAME.keep", "How many versions are kept, to compare with and go back to.");
+        "Patterns for names or relative paths that are not replicated; * and ? are wildcards."
+            + " Editors' temporary files are always excluded.");
+    add(
+        "files.sets.NAME.settle",
+        "Local edits are published after the directory has been unchanged for this long.");
+    add("files.sets.NAME.keep", "The number of versions to keep for comparison and rollback.");
   }
 
   private static void data() {
     add(
         "data.port",
-        "Where other balancers pull datasets from this one, at the address of its log.");
-    add("data.every", "How often the leader takes a generation of each set that has changed.");
+        "The TCP port from which other balancers pull datasets. The daemon listens on the same IP"
+            + " address as for Raft traffic.");
+    add(
+        "data.every",
+        "How often the leader takes a generation (a snapshot) of each dataset that has changed.");
     List<String> periods = List.of("seconds", "minutes", "hours", "days");
     for (String each : periods) {
-      add("data.keep." + each, "The newest generation of each of so many " + each + " stays.");
+      add(
+          "data.keep." + each,
+          "The number of " + each + " for which one generation each, the newest, is kept.");
     }
-    add("data.away", "For so long a member that is away can come back by a difference.");
+    add(
+        "data.away",
+        "How long a member can be unreachable and still catch up with an incremental transfer.");
     add(
         "data.min-free",
-        "With less of the pool free, 0 % to 99 %, old generations go, and then no new ones come.");
-    add("data.limit", "What this member pulls at most, of all sets together; off for no limit.");
-    add("data.streams", "How many datasets it pulls at once.");
+        "The minimum free space in the pool. Below it, ssyncd first deletes old generations and"
+            + " then stops creating new ones.");
+    add("data.limit", "The maximum rate at which this member pulls all datasets together.");
+    add("data.streams", "The number of datasets that this member pulls in parallel.");
     add(
         "data.sets.NAME.zfs",
-        "A dataset that is live on the leader, with all below it; not the root of a pool.");
-    add("data.sets.NAME.btrfs", "Or the path of a subvolume, without files of ssyncd's own.");
+        "The ZFS dataset to replicate, including its children. It is live on the leader, and must"
+            + " not be the root of a pool. Set either zfs or btrfs.");
+    add(
+        "data.sets.NAME.btrfs",
+        "The btrfs subvolume to replicate. It must not contain ssyncd's own files. Set either zfs"
+            + " or btrfs.");
     add(
         "data.sets.NAME.copies",
-        "Where copies and generations lie: a dataset of the same pool, or a directory of the same"
-            + " mount. It is made if it is missing; sets may share it.");
+        "The location for replicas and generations: a ZFS dataset in the same pool, or a directory"
+            + " on the same btrfs mount. ssyncd creates it if necessary. Several datasets can share"
+            + " it.");
     add(
         "data.sets.NAME.unreplicated",
-        "Mount points and nested subvolumes that need no copy, relative to the set. Any other one"
-            + " raises data-nested.");
+        "Mount points and nested subvolumes, relative to the dataset, that are intentionally not"
+            + " replicated. Any that is not listed raises the warning data-nested.");
   }
 
   private static void rest() {
-    add("follower.cpu-percent", "What keeping sinks current may take of one core, in percent.");
-    for (io.ssyncd.daemon.hooks.HookEvent event : io.ssyncd.daemon.hooks.HookEvent.values()) {
-      add(
-          "hooks." + event.word(),
-          "A program that is run upon " + event.word() + ", or a list of it and its arguments.");
+    add(
+        "follower.cpu-percent",
+        "The CPU limit for standby sync (a follower's continuous writes to Pound and the kernel),"
+            + " in percent of one core.");
+    for (HookEvent event : HookEvent.values()) {
+      add("hooks." + event.word(), "Runs " + occasion(event) + ".");
     }
-    add("hooks.timeout", "A hook that takes longer is killed, with its children.");
+    add(
+        "hooks.timeout",
+        "A hook that runs longer than this is killed, together with its child processes.");
     add(
         "metrics.listen",
-        "Where Prometheus reads and browsers find the status page, host:port; off for nowhere.");
+        "The address on which to serve Prometheus metrics and the status page. off disables both.");
+  }
+
+  private static String occasion(HookEvent event) {
+    return switch (event) {
+      case FOLLOWER -> "when this member becomes a follower, including at startup";
+      case ELECTED -> "when this member is elected leader";
+      case CAUGHT_UP ->
+          "when this member, as the new leader, has applied all committed log entries";
+      case WRITING ->
+          "when this member, as the new leader, starts to write records to Pound and the kernel";
+      case VERIFIED ->
+          "when this member, as the new leader, has finished writing records to Pound and the"
+              + " kernel";
+      case INGESTING -> "when this member, as the new leader, starts to ingest local changes";
+      case DRAINING -> "when this member stops being the leader";
+      case QUORUM_LOST -> "when this member loses contact with the quorum";
+      case QUORUM_BACK -> "when this member first reaches a quorum, and whenever it regains one";
+      case ANY -> "on every change of this member's state or quorum";
+      case DATA_LIVE ->
+          "when a dataset becomes live on this member, so that the services that write to it can"
+              + " start";
+    };
   }
 }

@@ -85,7 +85,8 @@ public record Settings(
       return mode.contains(PosixFilePermission.OTHERS_WRITE)
           ? List.of(
               WarningCatalogue.CONTROL_OPEN.with(
-                  "control.mode lets everybody on this host operate the cluster, and clear it"))
+                  "control.mode lets every user on this host control the cluster and delete its"
+                      + " records. Remove the write permission for others."))
           : List.of();
     }
   }

@@ -84,7 +84,11 @@ public final class SettingsFile {
             config.root(), written.root(), reader.problems, AskedKeys.NOT_NOTED, reader.values);
     Section ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
-      throw new SettingsException(List.of(file + ": ssyncd is missing: ssyncd { node = ... }"));
+      throw new SettingsException(
+          List.of(
+              file
+                  + ": the top-level section ssyncd is missing; put all settings inside ssyncd {"
+                  + " node = ... }"));
     }
     Settings settings;
     try {
@@ -207,7 +211,7 @@ public final class SettingsFile {
       Optional<LogConfig> log,
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
-    SetPlaces places = new SetPlaces(dataDir).without("this configuration", file);
+    SetPlaces places = new SetPlaces(dataDir).without("the configuration file", file);
     log.ifPresent(places::without);
     Section cluster = ssyncd.section("cluster");
     if (cluster.has("key-file")) {

@@ -38,6 +38,7 @@ public final class SettingsReference {
   /** The keys, in the order of {@link SettingTexts}. */
   public static List<Setting> all() {
     Map<String, AskedKeys.Asked> asked = asked();
+    asked.putAll(SettingForms.all());
     List<Setting> all = new ArrayList<>();
     SettingTexts.all()
         .forEach(

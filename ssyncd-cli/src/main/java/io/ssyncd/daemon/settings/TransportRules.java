@@ -25,7 +25,8 @@ import java.util.function.Function;
  */
 final class TransportRules {
   private static final String ANYBODY_SPEAKS =
-      "; and any user of a member's host can speak as that member, which cluster.key-file prevents";
+      " Any local user on a member's host can also impersonate that member; set cluster.key-file to"
+          + " prevent this.";
 
   private final List<Warning> warnings;
 
@@ -65,8 +66,8 @@ final class TransportRules {
       if (cluster.has("key-file")) {
         cluster.wrong(
             "key-file",
-            "is for plain text; with cluster.tls certificates prove who a member is: leave one"
-                + " out");
+            "cannot be combined with TLS, whose certificates already authenticate the members;"
+                + " remove cluster.key-file or disable TLS");
       }
       Optional<TlsFiles> read = files(cluster, tls, files);
       tls.end();
@@ -80,7 +81,9 @@ final class TransportRules {
 
   private static Optional<TlsFiles> files(Section cluster, Section tls, boolean any) {
     if (!any) {
-      cluster.wrong("tls", "has no certificate, key and ca; plain text is tls { enabled = false }");
+      cluster.wrong(
+          "tls",
+          "needs certificate, key and ca; to run without encryption, set tls { enabled = false }");
       return Optional.empty();
     }
     boolean all =
@@ -119,17 +122,18 @@ final class TransportRules {
     if (!stated && !loopback) {
       cluster.wrong(
           "tls",
-          "is missing, and not all members are on loopback: name a certificate, key and ca (ssyncd"
-              + " tls init makes them), or say tls { enabled = false }");
+          "is missing, and only a cluster on loopback may omit it; set its certificate, key and ca"
+              + " (ssyncd tls init creates them), or set tls { enabled = false }");
     }
     if (stated && loopback) {
       return;
     }
     String text =
         loopback
-            ? "cluster.tls is not stated: members talk in plain text, over loopback only"
-            : "members talk in plain text: whoever can read this network reads sessions, and"
-                + " whoever can change what is on its way rewrites them";
+            ? "cluster.tls is not set, so members communicate in plain text. All members use"
+                + " loopback."
+            : "Members communicate in plain text, so anyone with access to the network path can"
+                + " read or modify sessions. Configure cluster.tls.";
     warnings.add(
         WarningCatalogue.PLAIN_TEXT.with(cluster.has("key-file") ? text : text + ANYBODY_SPEAKS));
   }

@@ -44,7 +44,11 @@ public final class NodeReport implements Supplier<Systemd.Report> {
     Duration still = stalled.get();
     if (still.compareTo(MOST_STALLED) > 0) {
       return new Systemd.Report(
-          false, false, "stands still for " + still.toSeconds() + " s, and is to be restarted");
+          false,
+          false,
+          "Unresponsive for "
+              + still.toSeconds()
+              + " s; waiting for the watchdog to restart the daemon");
     }
     NodeStatus now = status.get();
     boolean ready = now.quorum() || running.get().compareTo(TO_HEAR) >= 0;
@@ -56,8 +60,10 @@ public final class NodeReport implements Supplier<Systemd.Report> {
     String warnings =
         now.warnings().stream().map(Warning::code).distinct().collect(Collectors.joining(", "));
     return (!now.quorum() || leader == null
-            ? "no majority is in reach"
-            : leader.equals(now.node()) ? "leads: " + now.state() : "follows " + leader)
-        + (warnings.isEmpty() ? "" : "; see ssyncdctl status: " + warnings);
+            ? "No quorum"
+            : leader.equals(now.node())
+                ? "Leader, in state " + now.state()
+                : "Follower of " + leader)
+        + (warnings.isEmpty() ? "" : "; warnings (see ssyncdctl status): " + warnings);
   }
 }

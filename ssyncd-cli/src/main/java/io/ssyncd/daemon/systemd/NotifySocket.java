@@ -31,7 +31,7 @@ final class NotifySocket implements Closeable {
    */
   NotifySocket(String address) throws IOException {
     if (!ADDRESS.matcher(address).matches()) {
-      throw new IOException("\"" + address + "\" is no address of a Unix socket");
+      throw new IOException("\"" + address + "\" is not a valid Unix socket address");
     }
     // A name without a file begins with a NUL.
     boolean file = address.startsWith("/");

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.systemd;
 
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.daemon.settings.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -85,7 +86,10 @@ public final class Systemd implements AutoCloseable {
       try {
         socket = new NotifySocket(address);
       } catch (IOException | LinkageError e) {
-        log.error("systemd is not told that this daemon runs: {}", e.toString());
+        log.error(
+            "Cannot open systemd's notification socket, so systemd will not learn that the daemon"
+                + " has started: {}",
+            ErrorText.of(e));
       }
     }
     Systemd begun = new Systemd(socket, watchdog(environment));
@@ -128,13 +132,13 @@ public final class Systemd implements AutoCloseable {
     try {
       say(report.get());
     } catch (RuntimeException e) {
-      log.error("how this daemon is cannot be said: unexpected error", e);
+      log.error("Cannot report the daemon's status to systemd because of an internal error.", e);
     }
     try {
       Duration next = ready ? pause : UNTIL_READY;
       var unused = thread.schedule(this::look, next.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
-      log.debug("systemd has heard the last word", e);
+      log.debug("Status reports to systemd have stopped.", e);
     }
   }
 
@@ -171,7 +175,7 @@ public final class Systemd implements AutoCloseable {
     } catch (IOException e) {
       if (!failure.equals(e.toString())) {
         failure = e.toString();
-        log.warn("systemd does not hear this daemon: {}", failure);
+        log.warn("Cannot send a status or watchdog notification to systemd: {}", ErrorText.of(e));
       }
       return false;
     }
@@ -189,7 +193,7 @@ public final class Systemd implements AutoCloseable {
       try {
         socket.close();
       } catch (IOException e) {
-        log.debug("systemd's socket was not closed in order", e);
+        log.debug("Cannot close systemd's notification socket.", e);
       }
     }
   }

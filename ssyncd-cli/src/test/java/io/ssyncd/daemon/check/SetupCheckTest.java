@@ -93,6 +93,6 @@ class SetupCheckTest {
             "lb1 will replicate http farm shop, xt_recent tables, nftables maps (inet shop"
                 + " clients*), file set web. It listens on 127.0.0.1:7777.");
     assertThat(new SetupCheck(settings("[::1]", "[::1]", "")).summary())
-        .isEqualTo("lb1 enables nothing in this file. It listens on [::1]:7777.");
+        .isEqualTo("lb1 has nothing to replicate in this configuration. It listens on [::1]:7777.");
   }
 }

@@ -66,7 +66,7 @@ class ControlSocketTest {
               () ->
                   socket.admit(
                       PosixFilePermissions.fromString("rw-------"), Optional.of("no-such-group")))
-          .hasMessageContaining("this host has no group no-such-group");
+          .hasMessageContaining("group no-such-group does not exist");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-rw----");
       assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
@@ -77,11 +77,11 @@ class ControlSocketTest {
   void badRequestsAreRefusedByName() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {
-      assertThat(ask(path, "no json\n")).contains("\"exit\":64").contains("not JSON");
+      assertThat(ask(path, "no json\n")).contains("\"exit\":64").contains("not valid JSON");
       assertThat(ask(path, "[1]\n")).contains("\"exit\":64").contains("not a JSON object");
       assertThat(ask(path, "x".repeat(ControlSocket.MAX_REQUEST_BYTES)))
           .contains("\"exit\":64")
-          .contains("at most " + ControlSocket.MAX_REQUEST_BYTES);
+          .contains(ControlSocket.MAX_REQUEST_BYTES + " bytes");
       assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");
     }
   }
@@ -215,7 +215,7 @@ class ControlSocketTest {
       second.connect(address);
       assertThatThrownBy(() -> socket(path, Duration.ofSeconds(30)))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("living daemon");
+          .hasMessageContaining("another daemon is using");
       assertThat(path).exists();
     }
   }
@@ -242,7 +242,7 @@ class ControlSocketTest {
     assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor()).isZero();
     assertThatThrownBy(() -> socket(pipe, Duration.ofSeconds(30)))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining(pipe + " is not a socket");
+        .hasMessageContaining(pipe + " exists and is not a socket");
     assertThat(pipe).exists();
   }
 

@@ -53,7 +53,7 @@ class MaskedTest {
     assertThatThrownBy(
             () -> Masked.on(MaskedTest::secret, JSON, request().put("reveal", true), EVE))
         .isInstanceOf(NotPermittedException.class)
-        .hasMessageContaining("not to eve");
+        .hasMessageContaining("user eve");
   }
 
   @Test

@@ -102,7 +102,7 @@ class OldSocketTest {
     Files.createSymbolicLink(path, target);
     begin();
     await().atMost(PATIENCE).until(() -> !socket.warnings().isEmpty());
-    assertThat(socket.warnings().get(0).text()).contains(path.toString(), "left alone");
+    assertThat(socket.warnings().get(0).text()).contains(path.toString(), "not replaced");
     assertThat(Files.isSymbolicLink(path)).isTrue();
     assertThat(target).hasContent("precious");
     Files.delete(path);
@@ -131,7 +131,7 @@ class OldSocketTest {
     old.bind(UnixDomainSocketAddress.of(path));
     begin();
     await().atMost(PATIENCE).until(() -> !socket.warnings().isEmpty());
-    assertThat(socket.warnings().get(0).text()).contains("living daemon");
+    assertThat(socket.warnings().get(0).text()).contains("in use");
     old.close();
     awaitAnswers(path);
   }
@@ -147,7 +147,8 @@ class OldSocketTest {
       hung.bind(UnixDomainSocketAddress.of(path), 1);
       first.connect(UnixDomainSocketAddress.of(path));
       second.connect(UnixDomainSocketAddress.of(path));
-      assertThatThrownBy(() -> OldSocketFile.listen(path)).hasMessageContaining("living daemon");
+      assertThatThrownBy(() -> OldSocketFile.listen(path))
+          .hasMessageContaining("another daemon is using");
     }
   }
 

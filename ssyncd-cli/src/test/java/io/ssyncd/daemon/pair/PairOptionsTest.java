@@ -55,14 +55,14 @@ class PairOptionsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "-M -B -a 127.0.0.1, not both",
-    "-p 9999, goes with -M or -B",
-    "-a 10.0.0.1, goes with -M or -B",
-    "--insecure, goes with -M or -B",
-    "--key-file k, goes with -M or -B",
-    "-M -p 0, 1 to 65535",
-    "-M -p 70000, 1 to 65535",
-    "-M --insecure --key-file k, not both",
+    "-M -B -a 127.0.0.1, -M cannot be combined with -B",
+    "-p 9999, (-M or -B)",
+    "-a 10.0.0.1, (-M or -B)",
+    "--insecure, (-M or -B)",
+    "--key-file k, (-M or -B)",
+    "-M -p 0, 1 and 65535",
+    "-M -p 70000, 1 and 65535",
+    "-M --insecure --key-file k, combined with --insecure",
     "-M --bind x:y:z:0, --bind",
     "-M --pound-config /etc/x.cfg, farm's name",
   })
@@ -81,7 +81,7 @@ class PairOptionsTest {
   void aBackupHasToKnowItsMaster() {
     assertThatExceptionOfType(ParameterException.class)
         .isThrownBy(() -> PairNode.of(pair("-B")))
-        .withMessageContaining("-B needs -a");
+        .withMessageContaining("-B requires -a");
   }
 
   @Test

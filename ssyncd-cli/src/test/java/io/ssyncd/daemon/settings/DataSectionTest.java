@@ -114,7 +114,7 @@ class DataSectionTest {
   @Test
   void setsNeedTls() {
     assertThatThrownBy(() -> read("enabled = false", "sets.a { zfs = t/a, copies = t/c }"))
-        .hasMessageContaining(":5: ssyncd.data.sets travel by TLS alone");
+        .hasMessageContaining(":5: ssyncd.data.sets requires TLS");
   }
 
   @Test
@@ -123,7 +123,7 @@ class DataSectionTest {
     for (int i = 0; i <= Dataset.MOST_SETS; i++) {
       sets.append("sets.s%d { zfs = t/s%d, copies = t/c }, ".formatted(i, i));
     }
-    isRefusedWithFileLineAndKey(sets.toString(), "sets are more than 16");
+    isRefusedWithFileLineAndKey(sets.toString(), "sets has more than the maximum of 16");
   }
 
   @ParameterizedTest
@@ -131,38 +131,38 @@ class DataSectionTest {
       delimiter = '|',
       textBlock =
           """
-          port = 7777 | port is 7777, where this member's log listens
-          every = 900 ms | every is 1000 ms to
-          streams = 9 | streams is 1 to 8
-          min-free = 100 % | min-free is 0 % to 99 %
-          min-free = 1 GB | min-free is 0 % to 99 %
-          limit = 50 MB | limit is off, or
-          limit = -5 MB/s | limit is off, or
-          limit = 999 YB/s | limit is off, or
-          limit = fast/s | limit is off, or
-          keep.days = 31 | keep comes to 65 generations
+          port = 7777 | port is 7777, which is already this member's Raft port
+          every = 900 ms | every must be between 1 s and
+          streams = 9 | streams must be between 1 and 8
+          min-free = 100 % | min-free must be between 0 % and 99 %
+          min-free = 1 GB | min-free must be between 0 % and 99 %
+          limit = 50 MB | limit must be off or
+          limit = -5 MB/s | limit must be off or
+          limit = 999 YB/s | limit must be off or
+          limit = fast/s | limit must be off or
+          keep.days = 31 | keep adds up to 65 generations
           keep.weeks = 1 | keep.weeks is unknown
-          sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is no name
-          sets.a { copies = t/c } | sets.a has either
-          sets.a { zfs = t/a, btrfs = /srv/a, copies = t/c } | sets.a has either
-          sets.a { zfs = t/a, copies = t/c, unreplicated = [/srv/a/b] } | sets.a.unreplicated takes paths relative
-          sets.a { zfs = t/a, copies = t/c, unreplicated = ["../b"] } | sets.a.unreplicated takes paths relative
+          sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is not a valid dataset name
+          sets.a { copies = t/c } | sets.a must set exactly one
+          sets.a { zfs = t/a, btrfs = /srv/a, copies = t/c } | sets.a must set exactly one
+          sets.a { zfs = t/a, copies = t/c, unreplicated = [/srv/a/b] } | sets.a.unreplicated must list paths relative
+          sets.a { zfs = t/a, copies = t/c, unreplicated = ["../b"] } | sets.a.unreplicated must list paths relative
           sets.a { zfs = t/a } | sets.a.copies is missing
-          sets.a { zfs = t/a, copies = t2/c } | sets.a.copies is not in the pool t
+          sets.a { zfs = t/a, copies = t2/c } | sets.a.copies must be in the pool t
           sets.a { zfs = t, copies = t/c } | sets.a.zfs is the root of a pool
-          sets.a { zfs = t/-r, copies = t/c } | sets.a.zfs is POOL/DATASET
-          sets.a { zfs = "t/a@b", copies = t/c } | sets.a.zfs is POOL/DATASET
-          sets.a { zfs = t/a, copies = t/c/ } | sets.a.copies is POOL/DATASET
+          sets.a { zfs = t/-r, copies = t/c } | sets.a.zfs must be POOL/DATASET
+          sets.a { zfs = "t/a@b", copies = t/c } | sets.a.zfs must be POOL/DATASET
+          sets.a { zfs = t/a, copies = t/c/ } | sets.a.copies must be POOL/DATASET
           sets.a { zfs = t/a, copies = t/a/c } | sets.a.copies overlaps with data.sets.a.zfs
           sets.a { zfs = t/c/a, copies = t/c } | sets.a.copies overlaps with data.sets.a.zfs
           sets { a { zfs = t/a, copies = t/c }, b { zfs = t/a/b, copies = t/c } } | sets.b.zfs overlaps
           sets { a { zfs = t/a, copies = t/c }, b { zfs = t/c/b, copies = t/c } } | sets.b.zfs overlaps
-          sets.a { btrfs = srv/a, copies = /srv/c } | sets.a.btrfs is an absolute path
-          sets.a { btrfs = /srv/a, copies = c } | sets.a.copies is an absolute path
+          sets.a { btrfs = srv/a, copies = /srv/c } | sets.a.btrfs must be an absolute path
+          sets.a { btrfs = /srv/a, copies = c } | sets.a.copies must be an absolute path
           sets.a { btrfs = /srv/a, copies = /srv/a/c } | sets.a.copies overlaps with data.sets.a
           sets.a { btrfs = /srv/own, copies = /srv/c } | sets.a.btrfs overlaps with data-dir
-          sets.a { btrfs = DIR, copies = /srv/c } | sets.a.btrfs holds
-          sets.a { btrfs = /srv/files, copies = /srv/c } | sets.a.btrfs overlaps with that of set web
+          sets.a { btrfs = DIR, copies = /srv/c } | sets.a.btrfs must not contain
+          sets.a { btrfs = /srv/files, copies = /srv/c } | sets.a.btrfs overlaps with the path of file set web
           sets { a { btrfs = /a, copies = /c }, b { btrfs = /a, copies = /c } } | sets.b.btrfs overlaps
           """)
   void isRefusedWithFileLineAndKey(String data, String why) {

@@ -99,7 +99,7 @@ class ExamplesTest {
                 assertThat(refused.problems())
                     .singleElement()
                     .asString()
-                    .contains("node is none of cluster.members: [lb1, lb2, lb3]"));
+                    .contains("node must be one of the names in cluster.members: [lb1, lb2, lb3]"));
   }
 
   /** With the name, and with all that it has between comment signs. */

@@ -74,8 +74,8 @@ class FilesSectionTest {
     Path file =
         Files.writeString(
             dir.resolve("ssyncd.conf"),
-            "ssyncd { node = a, cluster { tls { enabled = false },"
-                + " members { a { address = \"127.0.0.1:1\" } } } }");
+            "ssyncd { node = a, cluster { tls { enabled = false }, members { a { address ="
+                + " \"127.0.0.1:1\" } } } }");
     assertThat(SettingsFile.read(file).files()).isEmpty();
     assertThat(read("").files()).as("an empty one keeps what is in the log").contains(List.of());
   }
@@ -127,45 +127,49 @@ class FilesSectionTest {
       delimiter = '|',
       value = {
         "sets { x { } } | files.sets.x.path is missing",
-        "sets { x { path = srv } } | files.sets.x.path is an absolute path, not srv",
-        "sets { x { path = /srv/a/../b } } | files.sets.x.path goes up and down; say /srv/b",
-        "sets { x { path = /etc/passwd } } | files.sets.x.path is no directory",
-        "sets { x { path = /etc } } | files.sets.x.path is a directory of the system, /etc",
-        "sets { x { path = / } } | files.sets.x.path is a directory of the system, /",
-        "sets { x { path = /proc/sys/net } } | files.sets.x.path is the kernel's",
-        "sets { a { path = /srv/a }, b { path = /srv/a/b } } | files.sets.b.path overlaps with that"
-            + " of set a, /srv/a",
-        "sets { x { path = /srv/x, members = [lb3] } } | files.sets.x.members names lb3, none of"
-            + " cluster.members",
-        "sets { x { path = /srv/x, members = [w1] } } | files.sets.x.members names w1, a witness",
+        "sets { x { path = srv } } | files.sets.x.path must be an absolute path, not srv",
+        "sets { x { path = /srv/a/../b } } | files.sets.x.path must not contain . or .. components;"
+            + " write /srv/b",
+        "sets { x { path = /etc/passwd } } | files.sets.x.path is not a directory",
+        "sets { x { path = /etc } } | files.sets.x.path is the system directory /etc",
+        "sets { x { path = / } } | files.sets.x.path is the system directory /",
+        "sets { x { path = /proc/sys/net } } | files.sets.x.path is in a virtual file system",
+        "sets { a { path = /srv/a }, b { path = /srv/a/b } } | files.sets.b.path overlaps with the"
+            + " path of file set a, /srv/a",
+        "sets { x { path = /srv/x, members = [lb3] } } | files.sets.x.members names lb3, which is"
+            + " not in cluster.members",
+        "sets { x { path = /srv/x, members = [w1] } } | files.sets.x.members names w1, which is a"
+            + " witness",
         "sets { x { path = /srv/x, members = [lb1, lb1] } } | files.sets.x.members names lb1 twice",
-        "sets { x { path = /srv/x, members = [] } } | files.sets.x.members names nobody",
-        "sets { x { path = /srv/x, check = haproxy } } | files.sets.x.check is a program by its"
-            + " absolute path",
-        "sets { x { path = /srv/x, reload = [] } } | files.sets.x.reload is a program by its"
-            + " absolute path",
-        "sets { x { path = /srv/x, collect = never } } | files.sets.x.collect is one of [auto,"
+        "sets { x { path = /srv/x, members = [] } } | files.sets.x.members is empty",
+        "sets { x { path = /srv/x, check = haproxy } } | files.sets.x.check must be the absolute"
+            + " path",
+        "sets { x { path = /srv/x, reload = [] } } | files.sets.x.reload must be the absolute path",
+        "sets { x { path = /srv/x, collect = never } } | files.sets.x.collect must be one of [auto,"
             + " by-hand]",
         "sets { x { path = /srv/x, exclude = [\"*\"] } } | files.sets.x.exclude has \"*\", which"
-            + " leaves nothing",
-        "sets { x { path = /srv/x, exclude = [\"a/**\"] } } | files.sets.x.exclude has \"a/**\":"
-            + " name the directory",
+            + " would exclude the whole",
+        "sets { x { path = /srv/x, exclude = [\"a/**\"] } } | files.sets.x.exclude has \"a/**\": **"
+            + " is not supported",
         "sets { x { path = /srv/x, exclude = [/srv/x/a] } } | files.sets.x.exclude has"
-            + " \"/srv/x/a\": say it from path on",
+            + " \"/srv/x/a\": write the pattern relative",
         "sets { x { path = /srv/x, exclude = [a/a/../a] } } | files.sets.x.exclude has"
-            + " \"a/a/../a\": say it from path on",
-        "sets { x { path = /etc, only = [hosts] } } | files.sets.x.path is a directory of the"
-            + " system",
+            + " \"a/a/../a\": write the pattern relative",
+        "sets { x { path = /etc, only = [hosts] } } | files.sets.x.path is the system directory",
         "sets { x { path = /srv/x, only = [a b] } } | files.sets.x.only has \"a b\" as one pattern",
         "sets { x { path = /srv/x, only = [] } } | files.sets.x.only is empty",
         "sets { x { path = /srv/x, only = a.cfg } } | files.sets.x.only has type STRING",
-        "sets { x { path = /srv/x, only = [a/b] } } | files.sets.x.only has \"a/b\": give a name",
-        "sets { x { path = /srv/x, only = [\"..\"] } } | files.sets.x.only has \"..\": give a name",
-        "sets { x { path = /srv/x, settle = 1 ms } } | files.sets.x.settle is 100 ms to",
-        "sets { x { path = /srv/x, keep = 1 } } | files.sets.x.keep is 2 to 100, not 1",
+        "sets { x { path = /srv/x, only = [a/b] } } | files.sets.x.only has \"a/b\": each pattern"
+            + " must match names",
+        "sets { x { path = /srv/x, only = [\"..\"] } } | files.sets.x.only has \"..\": each pattern"
+            + " must match names",
+        "sets { x { path = /srv/x, settle = 1 ms } } | files.sets.x.settle must be between 100 ms"
+            + " and",
+        "sets { x { path = /srv/x, keep = 1 } } | files.sets.x.keep must be between 2 and 100, not"
+            + " 1",
         "sets { x { path = /srv/x, chekc = /bin/true } } | files.sets.x.chekc is unknown; did you"
             + " mean check?",
-        "sets { \"a b\" { path = /srv/x } } | is no name of a set",
+        "sets { \"a b\" { path = /srv/x } } | is not a valid file set name",
         "plain-text = perhaps | files.plain-text has type",
       })
   void whatIsWrongIsNamedWithFileLineAndKey(String files, String problem) {
@@ -185,7 +189,7 @@ class FilesSectionTest {
     assertThat(problems("sets { " + many + " }"))
         .singleElement()
         .asString()
-        .contains("more than 32");
+        .contains("32 file sets");
   }
 
   /** Whatever is in a set comes from other members. */
@@ -196,7 +200,7 @@ class FilesSectionTest {
     assertThat(problems("sets { x { path = \"" + dir + below + "\" } }"))
         .singleElement()
         .asString()
-        .containsAnyOf("overlaps with data-dir", "holds this configuration");
+        .containsAnyOf("overlaps with data-dir", "must not contain the configuration file");
   }
 
   @Test
@@ -205,7 +209,7 @@ class FilesSectionTest {
     assertThat(problems("sets { x { path = \"" + link + "\" } }"))
         .singleElement()
         .asString()
-        .contains("is a directory of the system, /etc");
+        .contains("is the system directory /etc");
   }
 
   @Test
@@ -217,12 +221,12 @@ class FilesSectionTest {
     assertThat(problems("sets { x { path = \"" + set + "\", check = \"" + program + "\" } }"))
         .singleElement()
         .asString()
-        .contains("holds the program of its check, " + program);
+        .contains("must not contain its own check program, " + program);
     String hooks = "hooks { any = \"" + program + "\" }";
     assertThat(problems("127.0.0.1:1", hooks, "sets { x { path = \"" + set + "\" } }"))
         .singleElement()
         .asString()
-        .contains("holds hooks.any, " + program);
+        .contains("must not contain hooks.any, " + program);
   }
 
   @Test
@@ -231,7 +235,7 @@ class FilesSectionTest {
     assertThat(problems("192.0.2.1:1", "", sets))
         .singleElement()
         .asString()
-        .contains("files.sets would travel in plain text", "files.plain-text = true");
+        .contains("files.sets would be replicated in plain text", "files.plain-text = true");
     assertThat(codes(read("lb1", "192.0.2.1:1", "", "plain-text = true, " + sets)))
         .contains("files-plain-text");
     assertThat(codes(read(sets))).doesNotContain("files-plain-text");
@@ -248,8 +252,7 @@ class FilesSectionTest {
         .satisfies(
             warning ->
                 assertThat(warning.text())
-                    .isEqualTo(
-                        "files.sets.x.check cannot be run as it is: /srv/none does not exist"));
+                    .contains("files.sets.x.check", "/srv/none does not exist"));
     assertThat(codes(read("lb2", "127.0.0.1:1", "", sets))).doesNotContain("files-program");
     assertThat(codes(read("w1", "127.0.0.1:1", "", sets.replace("members = [lb1],", ""))))
         .doesNotContain("files-program");

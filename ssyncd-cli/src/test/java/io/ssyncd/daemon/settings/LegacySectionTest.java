@@ -61,16 +61,14 @@ class LegacySectionTest {
   @Test
   void theClustersPortNobodyAndEverybodyAreRefused() {
     refuses(
-        "legacy { listen = \"127.0.0.9:7777\", allow = [\"10.0.0.2\"] }",
-        "legacy.listen",
-        "a port of its own");
+        "legacy { listen = \"127.0.0.9:7777\", allow = [\"10.0.0.2\"] }", "legacy.listen", "7777");
     refuses("legacy { listen = \"127.0.0.1:7779\" }", "legacy.allow", "is missing");
     refuses(
         "legacy { listen = \"127.0.0.1:7779\", allow = [\"0.0.0.0/0\"] }",
         "legacy.allow",
-        "not everybody");
+        "0.0.0.0/0");
     refuses("legacy { allow = [\"10.0.0.2\"] }", "legacy.listen", "is missing");
-    refuses("legacy { listen = here, allow = [\"10.0.0.2\"] }", "legacy.listen", "host:port");
+    refuses("legacy { listen = here, allow = [\"10.0.0.2\"] }", "legacy.listen", "HOST:PORT");
     refuses(
         "legacy { listen = \"127.0.0.1:7779\", allow = [\"10.0.0.2\"], alow = 1 }",
         "legacy.alow",

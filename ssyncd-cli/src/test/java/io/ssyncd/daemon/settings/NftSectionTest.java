@@ -64,8 +64,10 @@ class NftSectionTest {
         "maps = [clients] | \"inet shop clients\", where FAMILY is ip, ip6, inet, arp, bridge or"
             + " netdev; \"clients\" is none",
         "maps = [\"inet6 shop clients\"] | \"inet6 shop clients\" is none",
-        "maps = [\"ip s m\"], conntrack = on | nft.conntrack is one of [auto, off], not \"on\"",
-        "maps = [\"ip s m\"], refresh-percent = 0 | nft.refresh-percent is 1 to 50, not 0",
+        "maps = [\"ip s m\"], conntrack = on | nft.conntrack must be one of [auto, off], not"
+            + " \"on\"",
+        "maps = [\"ip s m\"], refresh-percent = 0 | nft.refresh-percent must be between 1 and 50,"
+            + " not 0",
         "backends { \"ip s m\" = \"backends\" } | names the set of their backends by three words",
         "backends { \"ip s m\" = \"ip s b*\" } | is one set, not a glob: \"ip s b*\"",
         "from-recent { \"ip s m\" { tables = \"_s_0x*_t\", seconds = 9 } } | is a map that nft.maps"

@@ -65,7 +65,8 @@ class SavedSettingsTest {
     Path bad = file(TEXT, StandardCharsets.ISO_8859_1);
     assertThatThrownBy(() -> SettingsFile.read(bad))
         .isInstanceOf(SettingsException.class)
-        .hasMessageStartingWith(bad + ":4: ssyncd.data-dir has a character that is not UTF-8");
+        .hasMessageStartingWith(
+            bad + ":4: ssyncd.data-dir contains a character that is not valid UTF-8");
   }
 
   @Test

@@ -159,24 +159,27 @@ class SettingsFileTest {
       delimiter = '|',
       value = {
         "election-timeout = soon | :7: ssyncd.cluster.election-timeout",
-        "heartbeat = 400 ms | :7: ssyncd.cluster.heartbeat is at most half",
+        "heartbeat = 400 ms | :7: ssyncd.cluster.heartbeat must be at most half",
         "hartbeat = 1 ms | :7: ssyncd.cluster.hartbeat is unknown; did you mean heartbeat?",
-        "durability = maybe | :7: ssyncd.cluster.durability is one of [fsync, os], not \"maybe\"",
+        "durability = maybe | :7: ssyncd.cluster.durability must be one of [fsync, os], not"
+            + " \"maybe\"",
         "members { lb2 { adress = x } } | ssyncd.cluster.members.lb2.address is missing",
-        "members { lb2 { address = x } } | :7: ssyncd.cluster.members.lb2.address is host:port",
-        "members { lb2 { address = \"h:70000\" } } | :7: ssyncd.cluster.members.lb2.address is",
-        "members { \"a b\" { address = \"h:1\" } } | :7: ssyncd.cluster.members.\"a b\" is no"
-            + " member",
+        "members { lb2 { address = x } } | :7: ssyncd.cluster.members.lb2.address must be"
+            + " HOST:PORT",
+        "members { lb2 { address = \"h:70000\" } } | :7: ssyncd.cluster.members.lb2.address must be"
+            + " HOST:PORT",
+        "members { \"a b\" { address = \"h:1\" } } | :7: ssyncd.cluster.members.\"a b\" is not a"
+            + " valid member",
         "members { lb2 { address = \"10.0.0.2:1\", witness = 7 } } | :7:"
             + " ssyncd.cluster.members.lb2",
-        "name = \"a b\" | :7: ssyncd.cluster.name is letters",
+        "name = \"a b\" | :7: ssyncd.cluster.name must consist",
         "key-file = /x/k | :7: ssyncd.cluster.key-file cannot be used: the key file /x/k does not",
         "tls { certificate = /x/c, key = /x/k, ca = /x/ca }, key-file = /x/k | :7:"
-            + " ssyncd.cluster.key-file is for plain text",
+            + " ssyncd.cluster.key-file cannot be combined with TLS",
         "tls { certificate = x } | :7: ssyncd.cluster.tls.key is missing",
         "tls { certificate = \"\", key = \"\", ca = \"\" } | :7: ssyncd.cluster.tls.ca is empty",
         "members { lb2 { address = \"\" } } | :7: ssyncd.cluster.members.lb2.address is empty",
-        "tls { } | :7: ssyncd.cluster.tls has no certificate, key and ca",
+        "tls { } | :7: ssyncd.cluster.tls needs certificate, key and ca",
         "tls { certificate = /x/c, key = /x/k, ca = /x/ca } | :7: ssyncd.cluster.tls.certificate"
             + " /x/c: does not exist",
         "tls { certficate = x } | ssyncd.cluster.tls.certficate is unknown; did you mean"
@@ -210,32 +213,37 @@ class SettingsFileTest {
         "node = \"\" | :7: ssyncd.node is empty",
         "data-dir = \"\" | :7: ssyncd.data-dir is empty",
         "promotion { track-file = \"\" } | :7: ssyncd.promotion.track-file is empty",
-        "control { mode = \"rw\" } | :7: ssyncd.control.mode is three octal digits",
-        "http { farms { \"a/b\" {} } } | :7: ssyncd.http.farms.\"a/b\" is no farm",
+        "control { mode = \"rw\" } | :7: ssyncd.control.mode must be three octal digits",
+        "http { farms { \"a/b\" {} } } | :7: ssyncd.http.farms.\"a/b\" is not a valid farm",
         "http { farms { abcdefghijklmnopqrstuvwxyz0 {} } } | 1 to 26 bytes, not 27",
         "http { farms { f1 { confg = x } } } | :7: ssyncd.http.farms.f1.confg is unknown",
-        "http { adopt = always } | :7: ssyncd.http.adopt is one of [newer, never]",
+        "http { adopt = always } | :7: ssyncd.http.adopt must be one of [newer, never]",
         "http { farms { f1 { poundctl { program = /x } } } } | f1.poundctl.socket is missing",
         "http { farms { f1 { poundctl { program = \"poundctl -X\", socket = /s } } } } |"
             + " f1.poundctl.program is an absolute path, not poundctl -X",
         "http { config-pattern = /etc/x } | :7: ssyncd.http.config-pattern is a path with one %s",
-        "http { max-sessions = 0 } | :7: ssyncd.http.max-sessions is 1 to",
-        "http = 5 | :7: ssyncd.http is a section",
-        "http { thinning { least = 0 s } } | :7: ssyncd.http.thinning.least is 1000 ms to",
-        "http { thinning { least = 2 h } } | :7: ssyncd.http.thinning.least is 1000 ms to",
-        "http { thinning { fraction = 1 } } | :7: ssyncd.http.thinning.fraction is 2 to 1000",
+        "http { max-sessions = 0 } | :7: ssyncd.http.max-sessions must be between 1 and",
+        "http = 5 | :7: ssyncd.http must be a section",
+        "http { thinning { least = 0 s } } | :7: ssyncd.http.thinning.least must be between 1 s"
+            + " and",
+        "http { thinning { least = 2 h } } | :7: ssyncd.http.thinning.least must be between 1 s"
+            + " and",
+        "http { thinning { fraction = 1 } } | :7: ssyncd.http.thinning.fraction must be between 2"
+            + " and 1000",
         "http { thinning { fracton = 9 } } | did you mean fraction?",
-        "http { thinning = 5 s } | :7: ssyncd.http.thinning is a section",
-        "recent { interval = 1 ms } | :7: ssyncd.recent.interval is 10 ms to",
+        "http { thinning = 5 s } | :7: ssyncd.http.thinning must be a section",
+        "recent { interval = 1 ms } | :7: ssyncd.recent.interval must be between 10 ms and",
         "recent { conntrack = on } | :7: ssyncd.recent.conntrack is auto, off, or",
-        "promotion { write = [pound] } | :7: ssyncd.promotion.write names http and recent",
-        "promotion { vip = [\"example.org\"] } | :7: ssyncd.promotion.vip is a list of addresses",
-        "promotion { follow-vip = true } | :7: ssyncd.promotion.follow-vip needs vip or"
-            + " notify-fifo",
-        "promotion { gate = strict } | :7: ssyncd.promotion.gate is strict, but needs track-file",
-        "promotion { instances = [VI_1] } | :7: ssyncd.promotion.instances needs notify-fifo",
-        "promotion { hold-down = 0 s } | :7: ssyncd.promotion.hold-down is 100 ms to",
-        "metrics { listen = here } | :7: ssyncd.metrics.listen is host:port",
+        "promotion { write = [pound] } | :7: ssyncd.promotion.write may list only http, recent",
+        "promotion { vip = [\"example.org\"] } | :7: ssyncd.promotion.vip must be a list of IP"
+            + " addresses",
+        "promotion { follow-vip = true } | :7: ssyncd.promotion.follow-vip requires promotion.vip",
+        "promotion { gate = strict } | :7: ssyncd.promotion.gate is strict, which requires"
+            + " promotion.track-file",
+        "promotion { instances = [VI_1] } | :7: ssyncd.promotion.instances requires"
+            + " promotion.notify-fifo",
+        "promotion { hold-down = 0 s } | :7: ssyncd.promotion.hold-down must be between 100 ms and",
+        "metrics { listen = here } | :7: ssyncd.metrics.listen must be HOST:PORT",
       })
   void aWrongKeyIsNamedWithFileAndLine(String line, String expected) {
     Path file = file(LEAST.substring(0, LEAST.lastIndexOf('}')) + line + "\n}\n");
@@ -250,7 +258,7 @@ class SettingsFileTest {
     assertThatThrownBy(
             () -> SettingsFile.read(file("ssyncd { node = lb1, cluster { " + cluster + " } }")))
         .isInstanceOf(SettingsException.class)
-        .hasMessageContaining(":1: ssyncd.cluster.members names nobody");
+        .hasMessageContaining(":1: ssyncd.cluster.members is empty");
   }
 
   @Test
@@ -277,7 +285,7 @@ class SettingsFileTest {
   void aNodeThatIsNoMemberIsRefused() {
     assertThatThrownBy(() -> SettingsFile.read(file(LEAST.replace("node = lb1", "node = lb9"))))
         .isInstanceOf(SettingsException.class)
-        .hasMessageContaining(":2: ssyncd.node is none of cluster.members: [lb1]");
+        .hasMessageContaining(":2: ssyncd.node must be one of the names in cluster.members: [lb1]");
   }
 
   @Test
@@ -299,8 +307,8 @@ class SettingsFileTest {
     String without = LEAST.replace("127.0.0.1", "10.0.0.1");
     String with = without.replace("cluster {", "cluster { key-file = \"" + key + "\"");
 
-    assertThat(plainText(without)).contains("reads sessions").contains("cluster.key-file prevents");
-    assertThat(plainText(with)).contains("reads sessions").doesNotContain("speak");
+    assertThat(plainText(without)).contains("plain text").contains("cluster.key-file");
+    assertThat(plainText(with)).contains("plain text").doesNotContain("cluster.key-file");
     assertThat(SettingsFile.read(file(with)).node().log().key()).isPresent();
 
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
@@ -341,7 +349,7 @@ class SettingsFileTest {
     assertThatThrownBy(() -> SettingsFile.read(file(stated.replace("2 GiB", "1 KiB"))))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining("ssyncd.cluster.min-free")
-        .hasMessageContaining("1048576 to");
+        .hasMessageContaining("between 1 MiB and");
   }
 
   @Test
@@ -387,7 +395,7 @@ class SettingsFileTest {
   @Test
   void aFileThatDoesNotExistIsToldWithoutTheNameOfAnException() {
     assertThatThrownBy(() -> SettingsFile.read(dir.resolve("absent.conf")))
-        .hasMessageContaining("absent.conf: does not exist; --config names")
+        .hasMessageContaining("absent.conf: the file does not exist")
         .hasMessageNotContaining("Exception");
   }
 
@@ -407,8 +415,8 @@ class SettingsFileTest {
     assertThatThrownBy(() -> SettingsFile.read(file(twice)))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining(
-            ":6: ssyncd.cluster.members.lb2.address is 127.0.0.1:7777, which is the address of"
-                + " lb1");
+            ":6: ssyncd.cluster.members.lb2.address is 127.0.0.1:7777, which is already the address"
+                + " of lb1");
   }
 
   @Test
@@ -464,7 +472,8 @@ class SettingsFileTest {
         .containsEntry(Kind.RECENT, Duration.ofSeconds(1));
     assertThat(kept.cpuPercent()).isEqualTo(25);
     assertThatThrownBy(() -> SettingsFile.read(file(LEAST + "ssyncd.recent.materialise = always")))
-        .hasMessageContaining("ssyncd.recent.materialise is one of [on-promotion, continuous]");
+        .hasMessageContaining(
+            "ssyncd.recent.materialise must be one of [on-promotion, continuous]");
   }
 
   @Test

@@ -21,7 +21,7 @@ class SettingsReferenceTest {
   void typeAndDefaultAreThoseOfTheReading() {
     assertThat(setting("node").form()).isEqualTo("Text; required.");
     assertThat(setting("cluster.election-timeout").form())
-        .isEqualTo("Time, 100 ms to 1 min; default 500 ms.");
+        .isEqualTo("Duration, 100 ms to 1 min; default 500 ms.");
     assertThat(setting("cluster.durability").form()).isEqualTo("One of fsync, os; default fsync.");
     assertThat(setting("cluster.min-free").form())
         .isEqualTo("Size, 1 MiB to 1048576 MiB; default 160 MiB.");
@@ -42,5 +42,34 @@ class SettingsReferenceTest {
 
   private static Map<String, AskedKeys.Asked> keys() {
     return SettingsReference.asked();
+  }
+
+  @Test
+  void optionalKeysShowNoInventedDefault() {
+    assertThat(setting("recent.policies.GLOB.seconds").fallback()).isEmpty();
+    assertThat(setting("http.farms.FARM.poundctl.program").fallback()).isEmpty();
+    assertThat(setting("nft.from-recent.MAP.seconds").required()).isTrue();
+    assertThat(setting("legacy.listen").required()).isFalse();
+  }
+
+  @Test
+  void statedDefaultsAreThoseThatTheDaemonUses() throws SettingsException {
+    String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
+    Map<String, String> used = SettingsFile.parse(minimal, "test").values();
+    assertThat(keys().keySet()).containsAll(SettingForms.all().keySet());
+    assertThat(
+            SettingForms.all().keySet().stream()
+                .filter(used::containsKey)
+                .filter(key -> !key.startsWith("promotion.")))
+        .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")
+        .allSatisfy(key -> assertThat(setting(key).fallback()).as(key).isEqualTo(used.get(key)));
+  }
+
+  @Test
+  void saysWhichKeysReloadApplies() {
+    assertThat(setting("files.sets.NAME.only").reloadable()).isTrue();
+    assertThat(setting("nft.enabled").reloadable()).isTrue();
+    assertThat(setting("files.sets.NAME.path").reloadable()).isFalse();
+    assertThat(setting("control.socket").reloadable()).isFalse();
   }
 }

@@ -20,9 +20,9 @@ class NodeReportTest {
   @Test
   void aMemberIsReadyWhenItHearsALeader() {
     assertThat(report("lb1", true, MOMENT, MOMENT))
-        .isEqualTo(new Systemd.Report(true, true, "follows lb1"));
+        .isEqualTo(new Systemd.Report(true, true, "Follower of lb1"));
     assertThat(report("lb2", true, MOMENT, MOMENT))
-        .isEqualTo(new Systemd.Report(true, true, "leads: INGESTING"));
+        .isEqualTo(new Systemd.Report(true, true, "Leader, in state INGESTING"));
     assertThat(report(null, false, MOMENT, MOMENT).ready()).isFalse();
   }
 
@@ -32,7 +32,7 @@ class NodeReportTest {
     assertThat(report(null, false, MOMENT, LONG, "no-quorum", "lag", "lag"))
         .isEqualTo(
             new Systemd.Report(
-                true, true, "no majority is in reach; see ssyncdctl status: no-quorum, lag"));
+                true, true, "No quorum; warnings (see ssyncdctl status): no-quorum, lag"));
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.ssyncd.system.files;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.Member;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -30,7 +31,21 @@ class FilesSecretTest {
     return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).contains(SECRET);
   }
 
+  @Test
+  void aWitnessNeedsNoRestartWhenAFileSetChanges() throws Exception {
+    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    try (SetCluster sets = SetCluster.of(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
+      Member witness = sets.cluster.member("w1");
+      witness.reconfigure("only = [a]", "only = [b]");
+      JsonNode result = SetCluster.json(witness.ctl("-o", "json", "reload").ok());
+      assertThat(result.path("taken"))
+          .extracting(JsonNode::asText)
+          .containsExactly("files.sets." + SetCluster.SET + ".only");
+      assertThat(result.path("restart")).isEmpty();
+    }
+  }
   /** The log, its snapshots and what the witness has are read by more people than the keys are. */
+
   @Test
   void aPrivateKeyIsInNoLogNorOnAWitness() throws Exception {
     assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");

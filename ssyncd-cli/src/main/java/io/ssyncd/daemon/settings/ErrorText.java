@@ -1,0 +1,42 @@
+package io.ssyncd.daemon.settings;
+
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+
+/** Describes an exception to an operator, without Java class names. */
+public final class ErrorText {
+  private ErrorText() {}
+
+  /** Returns a clause that can follow a colon. */
+  public static String of(Throwable error) {
+    String message = error.getMessage();
+    Throwable cause = error.getCause();
+    if (cause != null && (message == null || message.equals(cause.toString()))) {
+      return of(cause);
+    }
+    if (error instanceof FileSystemException file && file.getReason() == null) {
+      return message + ": " + reason(file);
+    }
+    return message == null ? "no reason was given" : message;
+  }
+
+  /** The JDK gives these exceptions only a path as their message. */
+  private static String reason(FileSystemException error) {
+    if (error instanceof NoSuchFileException) {
+      return "no such file or directory";
+    } else if (error instanceof AccessDeniedException) {
+      return "permission denied";
+    } else if (error instanceof FileAlreadyExistsException) {
+      return "the file already exists";
+    } else if (error instanceof NotDirectoryException) {
+      return "not a directory";
+    } else if (error instanceof DirectoryNotEmptyException) {
+      return "the directory is not empty";
+    }
+    return "file system error";
+  }
+}

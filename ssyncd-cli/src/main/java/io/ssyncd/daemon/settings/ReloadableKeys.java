@@ -1,0 +1,37 @@
+package io.ssyncd.daemon.settings;
+
+import com.typesafe.config.ConfigUtil;
+import io.ssyncd.session.Kind;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Regular expressions for the keys that {@code reload} applies. The daemon and the configuration
+ * reference both use them, so that the two cannot disagree.
+ */
+public final class ReloadableKeys {
+  public static final String HOOKS = "hooks\\..*";
+  public static final String CONTROL = "control\\.(mode|group|viewers|secrets)";
+  public static final String METRICS = "metrics\\.listen";
+
+  private ReloadableKeys() {}
+
+  /** The keys that the node applies, including those of every record kind. */
+  public static String node() {
+    return RecordKinds.all().keySet().stream()
+        .map(Kind::word)
+        .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
+  }
+
+  /** The keys of a file set that existed when the daemon started. */
+  public static String fileSet(String name) {
+    return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
+        + "\\.(check|reload|collect|only|exclude|settle|keep)";
+  }
+
+  /** Returns whether {@code reload} applies a key of the reference. */
+  static boolean contains(String path) {
+    return Stream.of(HOOKS, CONTROL, METRICS, node(), fileSet("NAME")).anyMatch(path::matches);
+  }
+}

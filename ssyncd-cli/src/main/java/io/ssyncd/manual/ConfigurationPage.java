@@ -1,0 +1,105 @@
+package io.ssyncd.manual;
+
+import io.ssyncd.daemon.settings.Setting;
+import io.ssyncd.daemon.settings.SettingsReference;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Generates docs/reference/configuration.md, and holds the text it shares with ssyncd.conf(5). */
+public final class ConfigurationPage {
+  /** Regenerates the page when run in the top directory of the repository. */
+  static final String COMMAND =
+      "mvn -q package -Dmaven.test.skip -Dssyncd.lint.skip -Dssyncd.packages.skip -pl ssyncd-cli"
+          + " -am && java -cp 'ssyncd-cli/target/ssyncd/lib/*' io.ssyncd.manual.ConfigurationPage"
+          + " docs/reference/configuration.md";
+
+  static final List<String> INTRODUCTION =
+      List.of(
+          "The daemon reads /etc/ssyncd/ssyncd.conf. The format is HOCON, a superset of JSON. All"
+              + " keys go inside the section `ssyncd`, and an unknown key is an error. The file is"
+              + " normally identical on all members, except for `node`.",
+          "`ssyncd --check` validates the file and reports each error with its line and key."
+              + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
+              + " keys that need a restart. Adding or removing a file set needs a restart.",
+          "In key names, a word in capitals stands for a name that you choose. Write durations"
+              + " like `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`.");
+
+  static final String EXAMPLE_TITLE =
+      "This file configures lb1, one of three balancers that replicate the sticky sessions of an"
+          + " nftables farm.";
+
+  static final String EXAMPLE =
+      """
+      ssyncd {
+        node = lb1
+        cluster {
+          members {
+            lb1.address = "10.0.0.1:7777"
+            lb2.address = "10.0.0.2:7777"
+            lb3.address = "10.0.0.3:7777"
+          }
+          tls {
+            certificate = /etc/ssyncd/lb1.crt
+            key = /etc/ssyncd/lb1.key
+            ca = /etc/ssyncd/ca.crt
+          }
+        }
+        nft { enabled = true, maps = ["inet shop clients*"] }
+        promotion.vip = ["192.0.2.10"]
+      }
+      """;
+
+  private ConfigurationPage() {}
+
+  /** Writes the page to the file that the only argument names. */
+  public static void main(String[] args) throws IOException {
+    if (args.length != 1) {
+      throw new IllegalArgumentException("Usage: " + COMMAND);
+    }
+    Files.writeString(Path.of(args[0]), text());
+  }
+
+  static String text() {
+    StringBuilder page = new StringBuilder();
+    page.append("<!-- Generated from SettingTexts.java and ssyncd/KIND.conf. Do not edit.")
+        .append(" To regenerate, run:\n")
+        .append(COMMAND)
+        .append("\n-->\n# Configuration\n\n");
+    INTRODUCTION.forEach(paragraph -> page.append(paragraph).append("\n\n"));
+    page.append("## Example\n\n").append(EXAMPLE_TITLE).append("\n\n```hocon\n");
+    page.append(EXAMPLE).append("```\n");
+    String section = null;
+    for (Setting setting : SettingsReference.all()) {
+      if (!setting.section().equals(section)) {
+        section = setting.section();
+        page.append("\n## ")
+            .append(section.isEmpty() ? "Top-level keys" : section)
+            .append("\n\n| key | type | default | applied by | description |\n")
+            .append("|---|---|---|---|---|\n");
+      }
+      String row =
+          String.join(
+              " | ",
+              "`" + setting.path() + "`",
+              setting.type(),
+              escaped(fallback(setting)),
+              setting.reloadable() ? "reload" : "restart",
+              escaped(setting.meaning()));
+      page.append("| ").append(row).append(" |\n");
+    }
+    return page.toString();
+  }
+
+  private static String fallback(Setting setting) {
+    if (setting.required()) {
+      return "required";
+    }
+    return setting.fallback().isEmpty() ? "not set" : setting.fallback();
+  }
+
+  private static String escaped(String text) {
+    return text.replaceAll("[*_|<]", "\\\\$0");
+  }
+}

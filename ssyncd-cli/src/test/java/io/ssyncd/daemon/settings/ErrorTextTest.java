@@ -1,0 +1,34 @@
+package io.ssyncd.daemon.settings;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import org.junit.jupiter.api.Test;
+
+class ErrorTextTest {
+  @Test
+  void addsTheReasonToABarePath() {
+    assertThat(ErrorText.of(new AccessDeniedException("/a"))).isEqualTo("/a: permission denied");
+    assertThat(ErrorText.of(new FileSystemException("/a", null, "Read-only file system")))
+        .isEqualTo("/a: Read-only file system");
+  }
+
+  @Test
+  void omitsClassNames() {
+    assertThat(ErrorText.of(new IOException(new IOException("Broken pipe"))))
+        .isEqualTo("Broken pipe");
+    assertThat(ErrorText.of(new ClosedChannelException())).doesNotContain("Exception", "null");
+  }
+
+  @Test
+  void aMissingBraceIsNotCalledAParenthesis() {
+    assertThatThrownBy(() -> SettingsFile.parse("ssyncd {\n  node = a\n", "test.conf"))
+        .isInstanceOf(SettingsException.class)
+        .hasMessageContaining("closing }")
+        .hasMessageNotContaining("parenthes");
+  }
+}

@@ -1,0 +1,31 @@
+package io.ssyncd.manual;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.SettingsFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+class ConfigurationPageTest {
+  @Test
+  void thePageIsCurrent() throws Exception {
+    assertThat(Files.readString(Path.of("../docs/reference/configuration.md")))
+        .withFailMessage(
+            "docs/reference/configuration.md is out of date. Run:%n%s", ConfigurationPage.COMMAND)
+        .isEqualTo(ConfigurationPage.text());
+  }
+
+  @Test
+  void theExampleIsValid() throws Exception {
+    // The example's certificates do not exist on the build host.
+    String withoutTls =
+        ConfigurationPage.EXAMPLE.replaceFirst("tls \\{[^}]*}", "tls.enabled = false");
+
+    Settings settings = SettingsFile.parse(withoutTls, "example");
+
+    assertThat(settings.node().log().members()).containsOnlyKeys("lb1", "lb2", "lb3");
+    assertThat(settings.values()).containsEntry("nft.enabled", "true");
+  }
+}
