@@ -159,12 +159,17 @@ public final class Browser implements AutoCloseable {
 
   /** Writes a picture of the whole page, a PNG. */
   public void picture(Path to) {
+    picture(to, evaluate("document.documentElement.scrollHeight").asInt());
+  }
+
+  /** Writes a PNG of the top of the page, down to a height in pixels. */
+  public void picture(Path to, int height) {
     ObjectNode how = with("format", "png").put("captureBeyondViewport", true);
     how.putObject("clip")
         .put("x", 0)
         .put("y", 0)
         .put("width", evaluate("innerWidth").asInt())
-        .put("height", evaluate("document.documentElement.scrollHeight").asInt())
+        .put("height", height)
         .put("scale", 1);
     String picture = call("Page.captureScreenshot", how).path("data").asText();
     try {

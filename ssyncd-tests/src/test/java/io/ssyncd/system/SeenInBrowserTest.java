@@ -3,20 +3,28 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.Browser;
 import io.ssyncd.testkit.Cluster;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.Member;
+import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -25,7 +33,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The status page of real daemons in a real browser; pictures are left in {@code
- * target/status-page}.
+ * target/status-page}. To retake the manual's screenshots, run this as root in the top directory:
+ *
+ * <pre>
+ * SSYNCD_SCREENSHOTS=$PWD/docs/operations mvn package -pl ssyncd-tests -am \
+ *     -Dtest=SeenInBrowserTest -Dssyncd.groups=long -Dssyncd.lint.skip \
+ *     -Dsurefire.failIfNoSpecifiedTests=false
+ * </pre>
  */
 @Tag("long")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -34,11 +48,15 @@ class SeenInBrowserTest {
   private static final String FARM = "<img src=x onerror=a()>";
 
   private static final String FARM_AS_TEXT = "&lt;img src=x onerror=a()&gt;";
-  private static final String ALL_THE_SAME = "All 3 members hold the same sessions.";
+  private static final String ALL_THE_SAME = "All 3 members hold the same records.";
   private static final int PORT = 7780;
   private static final int SESSIONS = 300;
+  private static final String MAP = "inet shop clients4";
   private static final int TAB = 9;
   private static final Path PICTURES = Path.of("target", "status-page");
+
+  /** Names the directory that receives the manual's screenshots. */
+  private static final String SCREENSHOTS = "SSYNCD_SCREENSHOTS";
 
   @TempDir Path dir;
 
@@ -64,17 +82,20 @@ class SeenInBrowserTest {
           page(watched), state("healthy") + " && " + says("300") + " && " + says(ALL_THE_SAME));
       browser.await("document.querySelector('tbody button') !== null"); // services come with curves
       assertThat(seen(browser, "healthy"))
-          .contains(leader.name() + " leads. " + ALL_THE_SAME, FARM_AS_TEXT)
+          .contains(leader.name() + " is the leader. " + ALL_THE_SAME, FARM_AS_TEXT)
           .doesNotContain("<img", "secret-");
       whatIsNotThereIsNotSaidToBe(browser, leader);
+      showsCasesThatThisClusterDoesNotHave(browser);
       everyControlIsReachedAndSeen(browser);
 
       kill(leader);
       Member heir = cluster.awaitLeader();
       browser.await(state("degraded") + " && " + says("member-unreachable"));
       assertThat(seen(browser, "degraded"))
-          .contains("No answer of " + leader.name() + ": sessions are replicated, but no other")
-          .contains("What to do: ", "Check that ssyncd runs on that host");
+          .contains(leader.name() + " is unreachable. Replication continues, but")
+          .contains("What to do: ");
+      assertThat(browser.evaluate("document.querySelector('#warnings li').textContent").asText())
+          .contains(leader.name(), browser.evaluate("status.warnings[0].advice").asText());
 
       start(leader);
       browser.await(
@@ -83,12 +104,162 @@ class SeenInBrowserTest {
               + says(leader.name() + " → " + heir.name())
               + " && "
               + says(ALL_THE_SAME));
-      assertThat(seen(browser, "failover")).contains(heir.name() + " leads. ");
+      assertThat(seen(browser, "failover")).contains(heir.name() + " is the leader. ");
 
       kill(watched);
       browser.await(state("silent"));
-      assertThat(seen(browser, "silent")).contains("does not answer. Below is how it was at ");
+      assertThat(seen(browser, "silent")).contains("does not respond. The data below is from ");
     }
+  }
+
+  @Test
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void countsEveryKindAndFollowsTheVipThroughAFailover() throws Exception {
+    assumeTrue(Browser.installed(), "chromium is installed");
+    assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.installed(), "keepalived is installed");
+    String manual = System.getenv(SCREENSHOTS);
+    Files.createDirectories(PICTURES);
+    Path pictures = manual == null ? PICTURES : Path.of(manual);
+    try (VipCluster balancers =
+        new VipCluster(
+            dir,
+            "vip-follows-leader.conf",
+            "promotion.gate = strict",
+            "nft { enabled = true, maps = [\"" + MAP + "\"] }",
+            "metrics.listen = \"127.0.0.1:" + PORT + "\"")) {
+      BalancerNetwork network = balancers.network();
+      for (NetworkNamespace balancer : network.namespaces()) {
+        balancer.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
+        L4Farm.load(balancer, Path.of("..", "deploy", "examples", "nftables-farm.nft"));
+      }
+      balancers.start();
+      Member leader = balancers.awaitMaster();
+      Member watched = balancers.cluster().followers().get(1);
+      try (Browser browser = network.of(watched).call(() -> new Browser(dir))) {
+        addElements(network.of(leader), 0);
+        browser.open(URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
+        awaitRecords(browser, 100);
+        assertThat(browser.evaluate(summary("VIP holder")).asText()).isEqualTo(leader.name());
+        assertThat(row(browser, leader))
+            .containsEntry("Holds VIP", "yes")
+            .containsEntry("Readiness", "ready")
+            .hasEntrySatisfying("Version", text -> assertThat(text).matches("\\d+\\.\\d+\\.\\d+.*"))
+            .hasEntrySatisfying("Uptime", text -> assertThat(text).matches("[\\d.]+ (s|min)"));
+        assertThat(row(browser, watched)).containsEntry("Holds VIP", "no");
+
+        Files.writeString(
+            network.of(leader).recentTables().resolve(VipCluster.TABLE), "+203.0.113.1");
+        // The manual's chart needs more samples than the assertions do.
+        int rounds = manual == null ? 1 : 4;
+        for (int round = 1; round <= rounds; round++) {
+          leader.pound(VipCluster.FARM).traffic("secret-" + round + "-", SESSIONS);
+          addElements(network.of(leader), round);
+          awaitRecords(browser, 101 + round * (SESSIONS + 100));
+        }
+        assertThat(browser.document())
+            .contains(" Pound sessions", "1 xt_recent entry", " nftables elements", "backend 0x200")
+            .doesNotContain("secret-", "203.0.113.1", "10.9.0.");
+
+        balancers.die(leader);
+        Member successor = balancers.cluster().awaitLeader();
+        browser.await(summary("VIP holder") + " === '" + successor.name() + "'");
+        browser.await("status.members.some(member => member.lastContactMs >= 10000)");
+        assertThat(browser.evaluate("document.querySelector('tr.down th').textContent").asText())
+            .startsWith(leader.name());
+        assertThat(row(browser, leader))
+            .containsEntry("Holds VIP", "unknown")
+            .containsEntry("Uptime", "–")
+            .hasEntrySatisfying(
+                "Last contact", text -> assertThat(text).matches("\\d+ (s|min) ago"));
+        seen(browser, "vip-degraded");
+        browser.window(375, 700, true);
+        browser.picture(pictures.resolve("status-page-phone.png"), bottomOf(browser, "members"));
+
+        balancers.boot(leader);
+        browser.await(state("healthy"));
+        addElements(network.of(balancers.awaitMaster()), rounds + 1);
+        awaitRecords(browser, 201 + rounds * (SESSIONS + 100));
+        browser.await(state("healthy") + " && " + says(ALL_THE_SAME));
+        browser.window(1100, 900, false);
+        browser.picture(pictures.resolve("status-page.png"), bottomOf(browser, "failovers"));
+        assertThat(seen(browser, "vip-healthy")).doesNotContain("class=\"down\"");
+      }
+    }
+  }
+
+  /** Adds 100 clients to the nftables map. Each batch has its own addresses. */
+  private static void addElements(NetworkNamespace balancer, int batch)
+      throws IOException, InterruptedException {
+    String elements =
+        IntStream.rangeClosed(1, 100)
+            .mapToObj(i -> "10.9.%d.%d : 0x20%d".formatted(batch, i, i % 2))
+            .collect(Collectors.joining(", ", "{ ", " }"));
+    balancer.run("nft", "add element", MAP, elements);
+  }
+
+  /** Waits until both the summary and the last point of the chart show a count. */
+  private static void awaitRecords(Browser browser, int count) {
+    browser.await(summary("Records") + " === count(" + count + ")");
+    browser.await(
+        "document.querySelector('#total svg')?.getAttribute('aria-label').endsWith(' ' + count("
+            + count
+            + "))");
+  }
+
+  /** Returns a script that reads the large text under a heading of the summary. */
+  private static String summary(String heading) {
+    return "[...document.querySelectorAll('dt')].find(each => each.textContent === '"
+        + heading
+        + "')?.nextSibling.firstChild.textContent";
+  }
+
+  /** Returns a member's cells by their column headings. */
+  private static Map<String, String> row(Browser browser, Member member) {
+    JsonNode rows =
+        browser.evaluate(
+            "[...at('members').rows].map(row => [...row.cells].map(cell => cell.textContent))");
+    Map<String, String> cells = new HashMap<>();
+    for (JsonNode row : rows) {
+      if (row.path(0).asText().startsWith(member.name())) {
+        for (int i = 0; i < row.size(); i++) {
+          cells.put(rows.path(0).path(i).asText(), row.path(i).asText());
+        }
+      }
+    }
+    return cells;
+  }
+
+  /** Returns the page's height down to the gap after the section that contains an element. */
+  private static int bottomOf(Browser browser, String id) {
+    return browser
+        .evaluate(
+            "at('" + id + "').closest('section').getBoundingClientRect().bottom + scrollY + 10")
+        .asInt();
+  }
+
+  private static void showsCasesThatThisClusterDoesNotHave(Browser browser) {
+    assertThat(saidIf(browser, "status.records = { custom: 7, nft: 1 }", "answers"))
+        .contains("Records8", "7 custom records", "1 nftables element")
+        .doesNotContain("VIP holder");
+    assertThat(
+            saidIf(
+                browser,
+                "status.members[0].holdsVip = status.members[2].holdsVip = true",
+                "answers"))
+        .contains("VIP holderlb1, lb3");
+    assertThat(
+            saidIf(
+                browser,
+                "status.members.forEach(each => each.holdsVip = false); status.keepalived.vip ="
+                    + " 'elsewhere'",
+                "answers"))
+        .contains("VIP holderNone");
+    String unready =
+        "Object.assign(status.members[0], { release: null, readiness: { state: 'not-ready',"
+            + " subjects: [{ subject: 'nft', state: 'not-ready', reason: '<b>no map' }] } })";
+    assertThat(saidIf(browser, unready, "members")).contains("not readynft: <b>no map", "unknown");
+    browser.await(says(ALL_THE_SAME));
   }
 
   private static String state(String state) {
@@ -105,9 +276,9 @@ class SeenInBrowserTest {
     assertThat(saidIf(browser, its + "null", "why")).endsWith(leader.name() + " is catching up.");
     for (Map.Entry<String, String> sink :
         Map.of(
-                "IDLE", "not written yet",
-                "PARTIAL", "refused some sessions",
-                "VERIFIED", "1 change behind")
+                "IDLE", "has not completed yet",
+                "PARTIAL", "some records were rejected",
+                "VERIFIED", "1 log entry behind")
             .entrySet()) {
       String kept =
           "Object.assign(status.feeds[0], { ingesting: false, sink: '%s' });"

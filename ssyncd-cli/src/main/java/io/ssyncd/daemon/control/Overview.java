@@ -8,6 +8,7 @@ import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.PlaceText;
 import io.ssyncd.cli.Verdicts;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.node.MemberDetails;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
@@ -15,12 +16,14 @@ import io.ssyncd.node.warning.Redaction;
 import io.ssyncd.node.warning.WarningGroups;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the status page shows: the answers of {@code status} and the counts of {@code top}, for
@@ -30,6 +33,9 @@ import java.util.function.Supplier;
 public final class Overview {
   /** Farms, tables and maps that are told, the largest first. */
   static final int MAX_SCOPES = 200;
+
+  /** The figure that counts the records of all kinds. */
+  private static final List<String> TOTAL = List.of("total");
 
   /** In the order of what {@code status} exits with. */
   private static final List<String> HEALTH = List.of("healthy", "degraded", "no-quorum");
@@ -72,6 +78,7 @@ public final class Overview {
   /** How the cluster stands at this moment. */
   public ObjectNode now() {
     ObjectNode document = of(node.status());
+    addDetails(document, node.memberDetails());
     document.put("cluster", node.cluster());
     document.set("materialise", FollowedJson.of(node.followed()));
     document.set("failovers", FailoversJson.of(node.leaderChanges()));
@@ -90,9 +97,58 @@ public final class Overview {
     }
     document.set("warnings", warnings(status));
     document.set("feeds", feeds(status));
+    document.set("records", recordsByKind(status));
     document.set("scopes", scopes(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
+  }
+
+  /** Adds the VIP, last contact, release and uptime to each member of the document. */
+  static void addDetails(ObjectNode document, List<MemberDetails> details) {
+    for (JsonNode member : document.path("members")) {
+      MemberDetails its = detailsOf(member.path("name").asText(), details);
+      ((ObjectNode) member)
+          .put("holdsVip", its.holdsVip())
+          .put("lastContactMs", millis(its.sinceLastContact()))
+          .put("release", its.version())
+          .put("uptimeMs", millis(its.uptime()));
+    }
+  }
+
+  /** A member that was removed after the status was taken has no details. */
+  private static MemberDetails detailsOf(String name, List<MemberDetails> details) {
+    return details.stream()
+        .filter(each -> each.name().equals(name))
+        .findFirst()
+        .orElseGet(() -> new MemberDetails(name, false, null, null, null));
+  }
+
+  private static @Nullable Long millis(@Nullable Duration time) {
+    return time == null ? null : time.toMillis();
+  }
+
+  /** Counts all records, including those of scopes beyond {@link #MAX_SCOPES}. */
+  private static ObjectNode recordsByKind(NodeStatus status) {
+    ObjectNode records = JsonNodeFactory.instance.objectNode();
+    status
+        .sessions()
+        .forEach(
+            (scope, count) -> {
+              String kind = scope.kind().word();
+              records.put(kind, records.path(kind).asLong() + count);
+            });
+    return records;
+  }
+
+  /**
+   * Returns the lag to draw, or -1 if it is unknown. The measured lag stops growing after about
+   * half a minute, so the time since the last contact takes over for an unreachable member.
+   */
+  static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
+    Long lag = member.lagMs();
+    Duration away =
+        member.reachable() ? null : detailsOf(member.name(), details).sinceLastContact();
+    return Math.max(lag == null ? -1 : lag, away == null ? -1 : away.toMillis());
   }
 
   /** Returns the redacted warnings, ordered and numbered by {@code group}, each cause first. */
@@ -145,10 +201,11 @@ public final class Overview {
    */
   public Map<List<String>, Long> figures() {
     Map<List<String>, Long> all = new HashMap<>();
+    List<MemberDetails> details = node.memberDetails();
     for (NodeStatus.MemberStatus member : node.status().members()) {
-      Long lag = member.lagMs();
-      all.put(List.of("behind", member.name()), lag == null ? -1 : lag);
+      all.put(List.of("behind", member.name()), lagMs(member, details));
     }
+    all.put(TOTAL, 0L);
     TableView table = node.table();
     SessionJson json = SessionJson.on(node);
     table
@@ -157,6 +214,7 @@ public final class Overview {
             (scope, records) -> {
               String kind = scope.kind().word();
               all.put(List.of(kind, scope.name()), (long) records);
+              all.merge(TOTAL, (long) records, Long::sum);
               if (scope.kind().isProxy()) {
                 table
                     .groups(scope)

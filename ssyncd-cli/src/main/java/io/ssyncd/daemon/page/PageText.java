@@ -40,7 +40,8 @@ record PageText(Body body, String policy, String edition) {
   private static String resource(String name) {
     try (InputStream in = PageText.class.getResourceAsStream(name)) {
       if (in == null) {
-        throw new IllegalStateException("the distribution lacks " + name);
+        throw new IllegalStateException(
+            "The status page resource " + name + " is missing from the jar. Reinstall ssyncd.");
       }
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);
     } catch (IOException e) {

@@ -82,7 +82,8 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
       hour.add(sinceMs, Instant.now(), now);
       day.add(sinceMs, Instant.now(), now);
     } catch (RuntimeException e) {
-      log.warn("the status page misses a step of its curves", e);
+      log.warn(
+          "Could not sample the record counts. The charts on the status page will have a gap.", e);
     }
   }
 
@@ -91,7 +92,10 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     try (exchange) {
       if (!places.tryAcquire()) {
         exchange.getResponseHeaders().set("Retry-After", "2");
-        answer(exchange, HttpURLConnection.HTTP_UNAVAILABLE, text("Too many look at this page"));
+        answer(
+            exchange,
+            HttpURLConnection.HTTP_UNAVAILABLE,
+            text("The status page is handling too many requests at once"));
         return;
       }
       try {
@@ -116,10 +120,10 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
           exchange,
           HttpURLConnection.HTTP_FORBIDDEN,
           text(
-              "This daemon answers only to its address, to a name without a dot and to that of"
-                  + " metrics.listen: use http://"
+              "The status page accepts only an IP address, a host name without a dot, or the host"
+                  + " in metrics.listen in its URL. Open http://"
                   + literal(here)
-                  + "/"));
+                  + "/ instead"));
     }
   }
 

@@ -32,7 +32,7 @@ async function look() {
     if (drawn?.range !== range || Date.parse(status.at) - drawn.at > drawn.stepMs) await curves();
     silent = null;
   } catch (error) {
-    silent = error.name === "Error" ? error.message : "The daemon of this member does not answer";
+    silent = error.name === "Error" ? error.message : "The daemon that serves this page does not respond";
   }
   next = setTimeout(look, silent ? AGAIN_MS : LOOK_MS);
   show();

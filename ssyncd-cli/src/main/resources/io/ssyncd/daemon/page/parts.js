@@ -5,15 +5,20 @@ const HEALTH = { healthy: "Healthy", degraded: "Degraded", "no-quorum": "No quor
 const SIGNS = { healthy: "✓", degraded: "!", "no-quorum": "✕", silent: "?" };
 const COLOURS = { healthy: "1f9d55", degraded: "e08a00", "no-quorum": "d3382e", silent: "808891" };
 const STATES = {
-  ELECTED: "was elected", CAUGHT_UP: "has caught up", WRITING: "writes sessions", VERIFIED: "has written sessions",
-  INGESTING: "collects sessions", DRAINING: "steps down",
+  ELECTED: "catching up on the Raft log", CAUGHT_UP: "about to restore records", WRITING: "restoring records",
+  VERIFIED: "records restored", INGESTING: "replicating changes", DRAINING: "stepping down",
 };
+const RECORD_NAMES = {
+  http: ["Pound session", "Pound sessions"], recent: ["xt_recent entry", "xt_recent entries"], nft: ["nftables element", "nftables elements"],
+};
+const NOT_A_MEMBER = "This daemon is not a member of its cluster.";
 
 // Why there is no answer; null if there is one.
 let silent = null;
 // What somebody has opened or closed, by its name.
 const opened = new Map();
 
+const be = number => (number === 1 ? "is" : "are");
 const isAway = member => !member.reachable;
 // Less than a second is ordinary. One that has just come has not said how far it is.
 const isBehind = member => member.reachable && (member.lagMs === null || member.lagMs >= 1000);
@@ -36,29 +41,30 @@ function told() {
   const away = members.filter(isAway);
   const behind = members.filter(member => isBehind(member) || member.readiness?.state === "catching-up");
   const { there, all, needed, spare } = votes();
-  if (members.length === 0) return "This member takes no part in its cluster.";
+  if (members.length === 0) return NOT_A_MEMBER;
   if (!quorum) {
-    return `Sessions are not replicated: ${there < needed ? `${there} of ${all} members answer, ${needed} are needed` : "no majority keeps up"}.`;
+    return `Replication has stopped, because ${there < needed ? `only ${there} of ${all} voters ${be(there)} reachable and a quorum needs ${needed}`
+      : "this member sees no leader that commits changes"}.`;
   }
-  const head = leader === null ? "Nobody leads at the moment." : `${leader} leads.`;
+  const head = leader === null ? "The cluster has no leader." : `${leader} is the leader.`;
   if (away.length) {
-    return `${head} No answer of ${names(away)}${spare > 0 ? "" : ": sessions are replicated, but no other member may fail"}.`;
+    return `${head} ${names(away)} ${be(away.length)} unreachable.${spare > 0 ? "" : " Replication continues, but the cluster cannot tolerate another failure."}`;
   }
-  if (warns("digest-differs")) return `${head} Members hold different sessions.`;
+  if (warns("digest-differs")) return `${head} The replicated state differs between members.`;
   const unready = inState("not-ready");
-  if (unready.length) return `${head} ${names(unready)} ${unready.length === 1 ? "is" : "are"} not ready for a failover.`;
-  if (behind.length) return `${head} ${names(behind)} ${behind.length === 1 ? "is" : "are"} catching up.`;
-  return members.length === 1 ? `${head} There is no other member.` : `${head} All ${members.length} members hold the same sessions.`;
+  if (unready.length) return `${head} ${names(unready)} ${be(unready.length)} not ready for a failover.`;
+  if (behind.length) return `${head} ${names(behind)} ${be(behind.length)} catching up.`;
+  return members.length === 1 ? `${head} The cluster has no other member.` : `${head} All ${members.length} members hold the same records.`;
 }
 
 function head() {
   const state = silent ? "silent" : status.health;
-  const word = silent ? "No answer" : HEALTH[status.health];
+  const word = silent ? "No response" : HEALTH[status.health];
   at("state").dataset.state = state;
   document.body.toggleAttribute("data-silent", silent !== null);
   draw(at("sign"), SIGNS[state]);
   draw(at("health"), word);
-  const why = silent ? `${silent}.${status ? ` Below is how it was at ${moment(status.at)}.` : ""}` : told();
+  const why = silent ? `${silent}.${status ? ` The data below is from ${moment(status.at)}.` : ""}` : told();
   draw(at("why"), why);
   document.title = `${word} – ${status ? status.cluster : location.host} – ssyncd`;
   document.querySelector("link").href = "data:image/svg+xml," + encodeURIComponent(
@@ -66,22 +72,22 @@ function head() {
   const codes = status && !silent ? status.warnings.map(warning => warning.code.replaceAll("-", " ")) : [];
   draw(at("said"), [`${word}. ${why}`, ...codes].join(" "));
   if (!status) return;
-  draw(at("who"), ["b", {}, status.cluster], ` as ${status.node} sees it`);
-  draw(at("live"), silent ? `last answer ${clock(status.at)}` : clock(status.at));
+  draw(at("who"), "Cluster ", ["b", {}, status.cluster], `, as seen by ${status.node}`);
+  draw(at("live"), silent ? `Last response at ${clock(status.at)}` : `Updated at ${clock(status.at)}`);
 }
 
-function answer(question, said, state, rest) {
+function answer(question, said, state, ...rest) {
   const kind = [state, said.length > 14 ? "long" : ""].join(" ").trim();
-  return ["div", {}, ["dt", {}, question], ["dd", {}, ["b", kind ? { class: kind } : {}, said], ["span", {}, rest]]];
+  return ["div", {}, ["dt", {}, question], ["dd", {}, ["b", kind ? { class: kind } : {}, said], ...rest.map(line => ["span", {}, line])]];
 }
 
 function sync() {
   const away = status.members.filter(isAway);
   const behind = status.members.filter(isBehind);
-  if (warns("digest-differs")) return answer("In sync", "No", "bad", "members hold different sessions");
-  if (away.length) return answer("In sync", "No", "warn", `without ${names(away)}`);
-  if (!status.quorum) return answer("In sync", "No", "bad", "nothing is replicated");
-  if (behind.length) return answer("In sync", "Nearly", "", `${names(behind)} on the way`);
+  if (warns("digest-differs")) return answer("In sync", "No", "bad", "the replicated state differs between members");
+  if (away.length) return answer("In sync", "No", "warn", `${names(away)} ${be(away.length)} unreachable`);
+  if (!status.quorum) return answer("In sync", "No", "bad", "replication has stopped");
+  if (behind.length) return answer("In sync", "Catching up", "", `${names(behind)} ${be(behind.length)} behind the leader`);
   return answer("In sync", "Yes", "", status.members.length === 1 ? "the only member" : `all ${status.members.length} members`);
 }
 
@@ -91,28 +97,41 @@ function failover() {
   const others = standbys.filter(member => !ready.includes(member));
   if (standbys.length === 0) return null;
   if (others.length === 0) return answer("Standbys ready", "All", "", names(ready));
-  return answer("Standbys ready", `${ready.length} of ${standbys.length}`, ready.length ? "warn" : "bad", `not ${names(others)}`);
+  return answer("Standbys ready", `${ready.length} of ${standbys.length}`, ready.length ? "warn" : "bad", `${names(others)} ${be(others.length)} not ready`);
+}
+
+function vipHolder() {
+  const holders = status.members.filter(member => member.holdsVip);
+  const { vip } = status.keepalived;
+  if (holders.length > 1) return answer("VIP holder", names(holders), "bad", "more than one member holds the VIP");
+  if (holders.length === 1) return answer("VIP holder", holders[0].name, "", holders[0].name === status.leader ? "the leader" : "not the leader");
+  if (vip === "unwatched") return null;
+  if (vip === "unknown") return answer("VIP holder", "Unknown", "warn", "keepalived has not reported its state");
+  return status.members.some(member => isAway(member) && !member.witness)
+    ? answer("VIP holder", "Unknown", "warn", "no reachable member reports the VIP")
+    : answer("VIP holder", "None", "bad", "no member reports the VIP");
+}
+
+function records() {
+  const kinds = Object.entries(status.records)
+    .map(([kind, number]) => many(number, ...RECORD_NAMES[kind] ?? [`${kind} record`, `${kind} records`]));
+  return answer("Records", count(sum(Object.values(status.records))), "", ...kinds);
 }
 
 function answers() {
   const { there, all, needed, spare } = votes();
   const [last] = status.failovers;
-  const farms = status.scopes.filter(each => each.kind === "http");
-  const kernel = status.scopes.filter(each => each.kind !== "http");
-  const records = scopes => sum(scopes.map(each => each.records));
-  const { vip } = status.keepalived;
+  const reachable = `${there} of ${all} reachable`;
   draw(at("answers"),
-    status.leader === null ? answer("Leader", "Nobody", "bad", `${there} of ${all} members answer`)
+    status.leader === null ? answer("Leader", "None", "bad", reachable)
       : answer("Leader", status.leader, "", last?.to === status.leader ? `for ${lasting(since(last.at))}` : ""),
+    vipHolder(),
     sync(),
     failover(),
-    answer("May still fail", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Too many did" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
-      `${there} of ${all} answer, ${needed} needed`),
-    answer("Sessions", count(records(farms)), "", [farms.length ? `in ${many(farms.length, "farm", "farms")}` : "in no farm",
-      kernel.length ? `${count(records(kernel))} kernel entries` : ""].filter(text => text).join("; ")),
-    vip === "unwatched" ? null : answer("Virtual address", vip === "here" ? status.node : vip === "elsewhere" ? "Elsewhere" : "Unknown", "",
-      vip === "here" ? "on this host" : vip === "elsewhere" ? `not on ${status.node}` : ""),
-    status.upgrade ? answer("Upgrade", "Under way", "", status.upgrade) : null);
+    answer("Failure tolerance", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Exceeded" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
+      reachable, `a quorum needs ${needed}`),
+    records(),
+    status.upgrade ? answer("Upgrade", "In progress", "", status.upgrade) : null);
 }
 
 function warnings() {
@@ -150,76 +169,79 @@ function sessions() {
       onclick: () => { opened.set(name, !open); show(); } }, scopeName(kind, scope)];
     rows.push(row("", title, records, under(kind, scope)));
     for (const { path, values } of open ? inside : []) {
-      rows.push(row(path.length === 3 ? "service" : "backend", path.at(-1), 0, values));
+      rows.push(row(path.length === 3 ? "service" : "backend", path.length === 3 ? path.at(-1) : `backend ${path.at(-1)}`, 0, values));
     }
   }
-  table("sessions", [["Name"], ["Now", "number"], ["Lowest – highest", "number wide"], [drawnTime(), "curve"]],
-    rows, "There are no sessions.");
+  table("sessions", [["Kind and name"], ["Records", "number"], ["Minimum – maximum", "number wide"], [drawnTime(), "curve"]],
+    rows, "The cluster holds no records.");
   const left = status.moreScopes + (drawn?.more ?? 0);
-  draw(at("smaller"), left ? `and ${count(left)} or more smaller ones` : null);
-  total(parts);
+  draw(at("smaller"), left ? `This table omits at least ${many(left, "smaller row", "smaller rows")}. Run ssyncdctl top to see more.` : null);
+  total();
 }
 
-function total(parts) {
-  const farms = parts.filter(({ path }) => path.length === 2 && path[0] === "http");
-  if (farms.length === 0) {
-    draw(at("total"), ["figcaption", {}, "There are none."]);
+function total() {
+  const all = under("total");
+  if (!ends(all)?.[1] && Object.keys(status.records).length === 0) {
+    draw(at("total"), ["figcaption", {}, "The cluster has held no records in this period."]);
     return;
   }
-  if (drawn.known < 2) {
-    draw(at("total"), ["figcaption", {}, `The curve begins at ${clock(drawn.at + drawn.stepMs)}.`]);
+  if (!all || drawn.known < 2) {
+    draw(at("total"), ["figcaption", {}, `The chart needs two samples. The next sample is due at ${clock(drawn.at + drawn.stepMs)}.`]);
     return;
   }
-  const all = Array.from({ length: drawn.known }, (unused, i) => {
-    const each = farms.map(({ values }) => values[i - drawn.known + values.length] ?? null).filter(value => value !== null);
-    return each.length ? sum(each) : null;
-  });
   const top = above(ends(all)?.[1] ?? 0);
   draw(at("total"),
     ["div", { class: "plot" }, curve(all, count, top), ["span", { class: "top" }, count(top)], ["span", { class: "half" }, count(top / 2)], ["span", { class: "none" }, "0"]],
     ["figcaption", {}, ["span", {}, moment(drawn.begin)],
-      ["span", { class: "wide" }, drawnChanges().length ? "broken line: change of leader" : ""], ["span", {}, clock(drawn.at)]]);
+      ["span", { class: "wide" }, drawnChanges().length ? "A dashed line marks a leader change." : ""], ["span", {}, clock(drawn.at)]]);
 }
 
 function members() {
   const role = member => {
-    if (isAway(member)) return ["b", { class: "bad" }, "does not answer"];
-    const what = !member.voter ? "joins" : member.role === "leader" ? "leads" : member.role === "candidate" ? "looks for a leader" : "follows";
-    return [what, member.witness ? "witness" : null, STATES[member.state]].filter(word => word).join(", ");
+    if (isAway(member)) return ["b", { class: "bad" }, "unreachable"];
+    const what = !member.voter ? "joining" : member.role === "leader" ? "leader" : member.role === "candidate" ? "candidate" : "follower";
+    return ["div", {}, what, member.witness ? " (witness)" : null, STATES[member.state] ? ["div", { class: "dim" }, STATES[member.state]] : null];
   };
+  const contact = ({ name, lastContactMs }) => name === status.node ? "(local)"
+    : lastContactMs === null ? `none since ${status.node} started` : lastContactMs < 1000 ? "just now" : `${lasting(lastContactMs)} ago`;
+  const watchesVip = status.keepalived.vip !== "unwatched" || status.members.some(member => member.holdsVip);
+  const vip = member => !watchesVip || member.witness ? "–" : isAway(member) ? "unknown" : member.holdsVip ? ["b", {}, "yes"] : "no";
   // Some milliseconds are ordinary, and a curve of them looks like trouble.
   const late = member => {
     const values = under("behind", member.name);
     const most = ends(values)?.[1];
-    return most === undefined ? "–" : most < 1000 ? "less than 1 s"
-      : ["div", { class: "late" }, ["span", {}, `up to ${lasting(most)}`], curve(values, lasting)];
+    return most === undefined ? "–" : most < 1000 ? "< 1 s"
+      : ["div", { class: "late" }, ["span", {}, lasting(most)], curve(values, lasting)];
   };
   const readiness = ({ readiness, witness }) => {
     if (!readiness || witness) return "–";
     const verdict = readiness.state === "ready" ? "ready"
       : readiness.state === "catching-up" ? ["b", { class: "warn" }, "catching up"] : ["b", { class: "bad" }, "not ready"];
     return ["div", {}, verdict, ...readiness.subjects.filter(({ state }) => state !== "ready")
-      .map(({ subject, reason }) => ["div", { class: "dim" }, `${subject}: ${reason}`])];
+      .map(({ subject, reason }) => ["div", { class: "dim reason" }, `${subject}: ${reason}`])];
   };
   table("members",
-    [["Member"], ["State"], ["Failover"], ["Behind by", "number"], ["Clock", "number wide"], ["Address", "wide"], [`Behind, ${drawnTime().toLowerCase()}`, "curve wide"]],
-    status.members.map(member => ["", member.name, role(member), readiness(member),
-      isAway(member) || member.lagEntries === null ? "–" : member.lagMs >= 1000 ? lasting(member.lagMs) : "nothing",
+    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
+      ["Clock offset", "number wide"], ["Lag", "number wide"], ["Peak lag", "wide"]],
+    status.members.map(member => [isAway(member) ? "down" : "",
+      ["div", {}, member.name, ["div", { class: "dim wide" }, member.address]],
+      role(member), readiness(member), vip(member), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
       isAway(member) || member.clockOffsetMs === null ? "–" : `${member.clockOffsetMs >= .5 ? "+" : ""}${lasting(Math.round(member.clockOffsetMs))}`,
-      member.address, late(member)]),
-    "This member takes no part in its cluster.");
+      isAway(member) || member.lagEntries === null ? "–" : member.lagMs >= 1000 ? lasting(member.lagMs) : "< 1 s",
+      late(member)]),
+    NOT_A_MEMBER);
 }
 
 // Directories that members hold equally; most clusters have none.
 function files() {
   const sets = status.files ?? [];
   at("kept").hidden = sets.length === 0;
-  const state = set => set.number === null ? "no version yet"
-    : set.coming === "staged" ? "a new version is being checked" : set.coming === "live" ? "members reload"
-    : set.equal ? `equal on ${many(set.members, "member", "members")}` : ["b", { class: "bad" }, `not equal on ${names(set.apart.map(name => ({ name })))}`];
-  table("sets", [["Set"], ["State"], ["Version", "number wide"], ["Written by", "wide"], ["When"]],
+  const state = set => set.number === null ? "no version published"
+    : set.coming === "staged" ? "members are checking a new version" : set.coming === "live" ? "members are reloading their services"
+    : set.equal ? `in sync on ${many(set.members, "member", "members")}` : ["b", { class: "bad" }, `out of sync on ${names(set.apart.map(name => ({ name })))}`];
+  table("sets", [["File set"], ["State"], ["Version", "number wide"], ["Published by", "wide"], ["Published at"]],
     sets.map(set => ["", set.name, state(set), set.number ?? "–", set.author ?? "–", set.at === null ? "–" : moment(set.at)]),
-    "There are no sets.");
+    "No file sets are configured.");
 }
 
 // Each dataset, and below it its copies.
@@ -227,13 +249,13 @@ function datasets() {
   const sets = status.data ?? [];
   at("copied").hidden = sets.length === 0;
   const bad = text => ["b", { class: "bad" }, text];
-  const where = set => set.live === null ? "not started" : set.serving ? `live on ${set.live}` : bad(`not live, last on ${set.live}`);
-  const state = copy => !copy.reachable ? bad("does not answer") : copy.state === "none" ? bad("no copy") : copy.state;
+  const where = set => set.live === null ? "not started" : set.serving ? `live on ${set.live}` : bad(`not live on any member, last live on ${set.live}`);
+  const state = copy => !copy.reachable ? bad("unreachable") : copy.state === "none" ? bad("no replica") : copy.state === "same" ? "up to date" : copy.state;
   const age = ({ ageSeconds }) => ageSeconds === null ? "–" : ageSeconds < 60 ? `${ageSeconds} s` : lasting(1000 * ageSeconds);
-  table("datasets", [["Set and copies"], ["State"], ["Generation", "number wide"], ["Age", "number"]],
+  table("datasets", [["Dataset and replicas"], ["State"], ["Generation", "number wide"], ["Replica age", "number"]],
     sets.flatMap(set => [["", set.name, where(set), set.generation ?? "–", "–"],
       ...(set.live === null ? [] : set.copies).map(copy => ["service", copy.member, state(copy), copy.holds ?? "–", age(copy)])]),
-    "There are no datasets.");
+    "No datasets are configured.");
 }
 
 function failovers() {
@@ -241,20 +263,20 @@ function failovers() {
   const open = opened.get("failovers") ?? false;
   const some = open ? all : all.slice(0, CHANGES_AT_ONCE);
   draw(at("more"), all.length > CHANGES_AT_ONCE ? ["button", { type: "button", "aria-expanded": open,
-    onclick: () => { opened.set("failovers", !open); show(); } }, open ? "Show the last ones only" : `Show ${all.length - some.length} more`] : null);
+    onclick: () => { opened.set("failovers", !open); show(); } }, open ? `Show only the latest ${CHANGES_AT_ONCE}` : `Show ${all.length - some.length} more`] : null);
   // Before the first one that this daemon knows of nobody was missed.
   const steps = change => [change.from === null ? null : change.leaderlessMs, change.verifiedMs,
     change.ingestingMs === null || change.verifiedMs === null ? null : Math.max(0, change.ingestingMs - change.verifiedMs)];
   const longest = Math.max(1, ...some.map(change => sum(steps(change))));
   table("failovers",
-    [["When"], ["Leader"], ["Nobody led", "number step led"], ["Sessions written", "number step written"],
-      ["Collects", "number step collects"], ["Together", "curve wide"]],
+    [["When"], ["Leader"], ["Election time", "number step led"], ["Restore time", "number step written"],
+      ["Time to resume replication", "number step collects"], ["Total time", "curve wide"]],
     some.map(change => ["", ["time", { datetime: change.at, title: moment(change.at) }, `${lasting(since(change.at)).replace(/ h .*/, " h")}`,
       ["span", { class: "wide" }, " ago ", ["span", { class: "dim" }, moment(change.at)]]],
       ["span", {}, change.from === null || change.from === change.to ? null : ["span", { class: "wide" }, `${change.from} → `],
-        change.from === change.to ? `${change.to} again` : change.to],
+        change.from === change.to ? `${change.to} (re-elected)` : change.to],
       ...steps(change).map(lasting), bar(steps(change), longest)]),
-    "None since this daemon began.");
+    "No leader has been elected since this daemon started.");
 }
 
 // The steps as long as they took, one after the other; the figures stand beside it.
@@ -270,25 +292,25 @@ function bar(steps, longest) {
 
 // A follower's sink may be kept current; else it is as its last write left it.
 function sink(feed) {
-  if (!feed.started) return "stopped";
-  if (feed.ingesting) return "sessions are collected here";
-  if (feed.sink === "FAILED") return ["b", { class: "bad" }, "could not be written"];
-  if (status.role === "leader") return feed.sink === "WRITING" ? "is written" : "not collected yet";
+  if (!feed.started) return "replication was stopped by an operator";
+  if (feed.ingesting) return "replicating changes to the other members";
+  if (feed.sink === "FAILED") return ["b", { class: "bad" }, "the last write of records failed"];
+  if (status.role === "leader") return feed.sink === "WRITING" ? "restoring records" : "not replicating changes yet";
   const kept = status.materialise.sinks.find(each => each.kind === feed.kind && each.scope === feed.scope);
-  if (!kept) return "is written when this member leads";
-  if (kept.paused !== null) return `left alone: ${kept.paused}`;
-  if (kept.lagEntries === 0) return "ready: has all sessions";
-  return feed.sink === "VERIFIED" ? `${many(kept.lagEntries, "change", "changes")} behind`
-    : feed.sink === "PARTIAL" ? ["b", { class: "bad" }, "refused some sessions"] : "not written yet";
+  if (!kept) return "no standby sync; records are restored on promotion";
+  if (kept.paused !== null) return `standby sync is paused: ${kept.paused}`;
+  if (kept.lagEntries === 0) return "standby sync is up to date";
+  return feed.sink === "VERIFIED" ? `standby sync is ${many(kept.lagEntries, "log entry", "log entries")} behind`
+    : feed.sink === "PARTIAL" ? ["b", { class: "bad" }, "some records were rejected"] : "standby sync has not completed yet";
 }
 
 function feeds() {
-  draw(at("fed"), `Pound and kernel on ${status.node}`);
+  draw(at("fed"), `Replication on ${status.node}`);
   table("feeds",
-    [["Farm or tables"], ["Connected"], ["Sessions"]],
-    status.feeds.map(feed => ["", feed.scope === "*" && feed.kind !== "http" ? `${feed.kind}, all tables` : scopeName(feed.kind, feed.scope),
-      feed.connected ? "yes" : ["b", { class: "bad" }, "NO"], sink(feed)]),
-    "None: this member is a witness, or nothing is configured.");
+    [["Farm, tables or maps"], ["Connected to Pound or kernel"], ["State"]],
+    status.feeds.map(feed => ["", feed.scope === "*" && feed.kind !== "http" ? scopeName(feed.kind, feed.kind === "nft" ? "(all maps)" : "(all tables)") : scopeName(feed.kind, feed.scope),
+      feed.connected ? "yes" : ["b", { class: "bad" }, "no"], sink(feed)]),
+    "This member is a witness, or it has no farm, table or map configured.");
 }
 
 function show() {

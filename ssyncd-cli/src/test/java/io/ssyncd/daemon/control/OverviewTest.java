@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.MemberDetails;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.AddressStatus;
@@ -15,12 +16,15 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** What the status page tells everybody who reaches it. */
@@ -70,7 +74,7 @@ class OverviewTest {
     assertThat(warning.path("code").asText()).isEqualTo("pound-unreachable");
     assertThat(warning.path("text").asText()).isEqualTo("no socket");
     assertThat(warning.path("severity").asText()).isEqualTo("degraded");
-    assertThat(warning.path("advice").asText()).startsWith("Start that Pound with -s");
+    assertThat(warning.path("advice").asText()).contains("http.socket-dir");
     assertThat(overview.toString()).doesNotContain("0123456789abcdef", CLIENT);
   }
 
@@ -139,5 +143,64 @@ class OverviewTest {
     assertThat(overview.path("scopes")).hasSize(Overview.MAX_SCOPES);
     assertThat(overview.path("scopes").path(0).path("records").asInt())
         .isEqualTo(Overview.MAX_SCOPES + 3);
+  }
+
+  @Test
+  void countsEveryKindIncludingScopesThatAreNotListed() {
+    SortedMap<Scope, Integer> records = new TreeMap<>();
+    records.put(Scope.farm("shop"), 30);
+    records.put(new Scope(Kind.NFT, "inet shop clients4"), 60);
+    records.put(new Scope(Kind.NFT, "inet shop clients6"), 40);
+    records.put(new Scope(Kind.CUSTOM, "flags"), 7);
+    for (int i = 0; i < Overview.MAX_SCOPES; i++) {
+      records.put(Scope.table("t" + i), 1);
+    }
+
+    assertThat(Overview.of(status(records)).path("records").properties())
+        .extracting(kind -> kind.getKey() + " " + kind.getValue())
+        .containsExactlyInAnyOrder(
+            "http 30", "nft 100", "custom 7", "recent " + Overview.MAX_SCOPES);
+  }
+
+  @Test
+  void addsTheDetailsOfEachMemberByName() {
+    ObjectNode overview = Overview.of(status(new TreeMap<>()));
+
+    Overview.addDetails(
+        overview,
+        List.of(
+            new MemberDetails("lb0", false, null, null, null),
+            new MemberDetails("lb1", true, Duration.ofMillis(20), "1.1.0", Duration.ofSeconds(5))));
+
+    JsonNode member = overview.at("/members/0");
+    assertThat(member.path("holdsVip").asBoolean()).isTrue();
+    assertThat(member.path("lastContactMs").asLong()).isEqualTo(20);
+    assertThat(member.path("release").asText()).isEqualTo("1.1.0");
+    assertThat(member.path("uptimeMs").asLong()).isEqualTo(5_000);
+  }
+
+  @Test
+  void reportsMissingDetailsAsNull() {
+    ObjectNode overview = Overview.of(status(new TreeMap<>()));
+
+    Overview.addDetails(overview, List.of());
+
+    assertThat(List.of("lastContactMs", "release", "uptimeMs"))
+        .allMatch(field -> overview.at("/members/0/" + field).isNull());
+  }
+
+  @Test
+  void theLagOfAnUnreachableMemberGrowsWithItsAbsence() {
+    List<MemberDetails> away =
+        List.of(new MemberDetails("lb3", false, Duration.ofMinutes(3), null, null));
+
+    assertThat(Overview.lagMs(lb3(false, 31_000L), away)).isEqualTo(180_000);
+    assertThat(Overview.lagMs(lb3(true, 40L), away)).isEqualTo(40);
+    assertThat(Overview.lagMs(lb3(false, null), List.of())).isEqualTo(-1);
+  }
+
+  private static MemberStatus lb3(boolean reachable, @Nullable Long lagMs) {
+    return new MemberStatus(
+        "lb3", "c:1", false, true, null, reachable, null, null, lagMs, null, null, null);
   }
 }

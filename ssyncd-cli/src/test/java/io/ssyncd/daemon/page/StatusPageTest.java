@@ -109,7 +109,7 @@ class StatusPageTest {
     for (String document : new String[] {"status.json", "hour.json", "day.json"}) {
       assertThat(ask("GET /" + document, "Host: evil.example:7780"))
           .startsWith("HTTP/1.1 403 ")
-          .contains("use http://" + LOOPBACK.getHostAddress() + ":" + server.port() + "/")
+          .contains("http://" + LOOPBACK.getHostAddress() + ":" + server.port() + "/")
           .doesNotContain("{");
     }
   }
