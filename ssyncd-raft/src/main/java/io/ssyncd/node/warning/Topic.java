@@ -4,13 +4,13 @@ package io.ssyncd.node.warning;
 enum Topic {
   CLUSTER("The cluster"),
   POUND("Pound and its configuration"),
-  WRITES("Writing and collecting records"),
+  WRITES("Ingesting and restoring records"),
   KERNEL("Kernel tables and nftables maps"),
   VIP("The VIP and keepalived"),
   FILES("File sets"),
   DATASETS("Datasets"),
   HOST("This host"),
-  OLD_PAIR("Migration from an old pair");
+  OLD_PAIR("Migration from a legacy pair");
 
   private final String heading;
 

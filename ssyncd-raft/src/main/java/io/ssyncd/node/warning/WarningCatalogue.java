@@ -31,15 +31,15 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The cluster has no quorum",
       "Start the other members, or restore the network between them.",
-      "Nothing is committed, because no majority is reachable or the majority cannot keep up.",
-      "Bring members back. Meanwhile the balancer with the VIP restores sessions from its local"
-          + " replica after `promotion.deadline`. If neither `promotion.vip` nor `notify-fifo`"
-          + " identifies that balancer, run `ssyncdctl write all --last-known` on it.",
+      "No changes can be committed, because a majority of the members is unreachable or too slow.",
+      "Start the missing members. Meanwhile the VIP holder restores sessions from its local replica"
+          + " after `promotion.deadline`. If neither `promotion.vip` nor `notify-fifo` identifies"
+          + " the VIP holder, run `ssyncdctl write all --last-known` on that balancer.",
       WarningField.LAST_KNOWN) {
     @Override
     public String advice(Warning warning) {
       return "true".equals(WarningField.LAST_KNOWN.of(warning))
-          ? "Bring members back. Meanwhile run ssyncdctl write all --last-known."
+          ? "Start the other members. Until then: ssyncdctl write all --last-known."
           : super.advice(warning);
     }
   },
@@ -49,16 +49,17 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The Raft log has halted",
       "Restart the daemon. Its log gives the cause.",
-      "The Raft log has halted in this process. The message gives the cause.",
+      "The Raft log has halted after an error, so this member no longer replicates. The message"
+          + " gives the cause.",
       "Restart the daemon."),
   NOT_A_MEMBER(
       Topic.CLUSTER,
       Severity.CRITICAL,
       Privacy.PRIVATE,
-      "This node is not a member of its cluster",
+      "This daemon is not a member of the cluster",
       "Run ssyncdctl member add on a member, or stop this daemon.",
-      "The other members do not know this node. It has not been added yet, it was removed, or its"
-          + " cluster continued under another name.",
+      "The other members do not recognise this daemon. It has not been added yet, it was removed,"
+          + " or the cluster was recovered under another name.",
       "Run the command in the message, follow its steps to rejoin with an empty data directory, or"
           + " stop this daemon."),
   MEMBERS_DIFFER(
@@ -67,7 +68,7 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The configured members differ from the cluster's",
       "Update the list of members in the configuration file.",
-      "The members in this node's configuration file differ from the cluster's membership. The"
+      "The members in this member's configuration file differ from the cluster's membership. The"
           + " cluster's membership applies.",
       "Update the file. The message names the difference."),
   NOT_READY(
@@ -76,8 +77,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member is not ready for a failover",
       "Fix the cause on that member. Its log and status have details.",
-      "A failover to this member would interrupt service, move clients or wait for a backlog. There"
-          + " is one warning for each member and subject.",
+      "A failover to this member would interrupt service, send clients to other backends, or wait"
+          + " for a backlog. There is one warning for each member and affected farm, file set or"
+          + " dataset.",
       "If the member is catching up, wait. Otherwise fix the cause that the message names. See"
           + " [Readiness](../operations/readiness.md).",
       WarningField.STATE,
@@ -89,13 +91,13 @@ public enum WarningCatalogue {
       }
       String subject = Objects.requireNonNullElse(WarningField.SUBJECT.of(warning), "");
       return switch (subject.split(" ", 2)[0]) {
-        case "http" -> "There, check that Pound runs, its pound.cfg, and http.enabled.";
-        case "recent" -> "There, load the iptables rules, and check recent.enabled.";
-        case "nft" -> "There, load the nftables rules; check IP forwarding and nft.enabled.";
+        case "http" -> "On that member, check Pound's process, pound.cfg and http.enabled.";
+        case "recent" -> "On that member, load the iptables rules, and check recent.enabled.";
+        case "nft" -> "On that member, load the nftables rules; check ip_forward and nft.enabled.";
         case "files" -> "Run ssyncdctl files status on that member.";
         case "dataset" -> "Run ssyncdctl status on that member and on the leader.";
         case "vip" -> VIP_REFUSED.advice(warning);
-        case "cluster" -> "Check the network between the members, and where the VIP is.";
+        case "cluster" -> "Check the network between the members, and which host holds the VIP.";
         default -> super.advice(warning);
       };
     }
@@ -104,18 +106,19 @@ public enum WarningCatalogue {
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "A member is out of service",
-      "When it may serve again, run there: ssyncdctl maintenance off",
-      "An operator has taken a member out of service. It still replicates, but it neither leads nor"
-          + " attracts the VIP. If no other member can lead, no member serves.",
-      "Run `ssyncdctl maintenance off` on that member when it may serve again."),
+      "A member is in maintenance mode",
+      "After the maintenance, run ssyncdctl maintenance off on that member.",
+      "An operator has put a member into maintenance mode. The member still replicates, but does"
+          + " not become leader or take the VIP. If no other member can lead, no member serves"
+          + " clients.",
+      "Run `ssyncdctl maintenance off` on that member when the maintenance is finished."),
   MEMBER_UNREACHABLE(
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "A member does not answer",
+      "A member is unreachable",
       "Check that ssyncd runs on that host and that the network works.",
-      "A member does not answer.",
+      "A member does not respond to requests on the cluster port.",
       "Check the daemon on that host and the network to it."),
   INBOUND_BLOCKED(
       Topic.CLUSTER,
@@ -124,7 +127,8 @@ public enum WarningCatalogue {
       "Other members cannot connect to this host",
       "Allow the cluster port in the firewalls, in both directions.",
       "This member can connect to the members that the message names, but they cannot connect to"
-          + " it. It receives no entries while one of them leads, and cannot vote for them.",
+          + " it. It receives no log entries while one of them is the leader, and cannot vote for"
+          + " them.",
       "Allow the TCP port that the message names between all members, in both directions. See"
           + " [Ports](ports-and-paths.md#ports)."),
   LAG(
@@ -133,33 +137,33 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member lags behind the leader",
       "Check that host's disk and load.",
-      "A member is more than 1,000 entries or 5 s behind.",
+      "A member is more than 1,000 log entries or 5 s behind the leader.",
       "Check that host's disk and load."),
   TWO_NODES(
       Topic.CLUSTER,
       Severity.NOTICE,
       Privacy.PUBLIC,
       "The cluster has only two voters",
-      "Add a third host: ssyncdctl member add NAME HOST:PORT --witness",
-      "The cluster has two voters, so nothing is committed while either is down.",
-      "Add a witness on a third host with `ssyncdctl member add NAME HOST:PORT --witness`, then"
-          + " start it there."),
+      "Add a witness: ssyncdctl member add NAME HOST:PORT --witness",
+      "The cluster has two voters, so it has no quorum while either is down.",
+      "Add a witness with `ssyncdctl member add NAME HOST:PORT --witness`, then start the daemon on"
+          + " that third host."),
   WITNESS_LEADS(
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A witness is the leader",
-      "Bring a balancer back.",
+      "Start a balancer, or restore the network to one.",
       "A witness is the leader, and no balancer is reachable to take over.",
-      "Bring a balancer back."),
+      "Start a balancer, or restore the network to one."),
   DIGEST_DIFFERS(
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Members hold different records",
-      "Run ssyncdctl diff A B, then restart the diverged member empty.",
-      "Members hold different tables at the same log index. The message names the members and what"
-          + " differs.",
+      "Find the diverged member with ssyncdctl diff, and rebuild its replica.",
+      "The replicated state differs between members at the same log index. The message names the"
+          + " members and the affected farms, tables or maps.",
       "`ssyncdctl digest` compares again, and `ssyncdctl diff MEMBER MEMBER` lists the records."
           + " Stop the member that differs from the majority, empty its data directory and start"
           + " it. It then copies the state from the others."),
@@ -169,8 +173,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A snapshot restore is unfinished",
       "Wait, repeat the restore, or run ssyncdctl snapshot abandon.",
-      "A `snapshot restore` is in progress or was interrupted. The table is unchanged so far.",
-      "Wait for it, repeat the restore, or run `ssyncdctl snapshot abandon`."),
+      "A `snapshot restore` is in progress or was interrupted. The replicated state is unchanged so"
+          + " far.",
+      "Wait for the restore to finish, repeat it, or run `ssyncdctl snapshot abandon`."),
   CLOCK_OFFSET(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -178,26 +183,25 @@ public enum WarningCatalogue {
       "A member's clock is off",
       "Synchronise that host's clock with NTP.",
       "A member's clock is off by more than `cluster.clock-limit` (1 s). The ages of kernel table"
-          + " entries are [corrected](../internals/decisions/clocks.md#whose-clock) by the"
-          + " estimated offset. Session times are corrected from 2 s on, if most members' clocks"
-          + " agree.",
+          + " entries are corrected by the estimated offset. Session timestamps are corrected if"
+          + " the offset is at least 2 s and most members' clocks agree.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "This member served clients without a quorum",
-      "Bring members back. This member then requests leadership.",
-      "This node serves or served without a quorum, so it holds sessions that the cluster lacks."
-          + " When the quorum returns, it requests leadership to replicate them. A Pound that fails"
-          + " or restarts meanwhile is refilled.",
-      "Bring members back, and leave the VIP where it is until the warning ends."),
+      "Restore the quorum. This member then replicates its new sessions.",
+      "This member served clients without a quorum, so it holds sessions that are not replicated."
+          + " When the quorum returns, it requests leadership to replicate them. If Pound fails or"
+          + " restarts meanwhile, its sessions are restored.",
+      "Start the missing members, and do not move the VIP until the warning clears."),
   CERTIFICATE_EXPIRES(
       Topic.CLUSTER,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "This member's certificate expires soon or has expired",
-      "On the CA's host: ssyncd tls member NAME --out DIR; copy the files here.",
+      "Run ssyncd tls member NAME --out DIR on the CA host; copy the files here.",
       "This member's certificate expires within 14 days or has expired. No member can connect once"
           + " it has expired.",
       "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace the two old"
@@ -207,7 +211,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The new TLS files cannot be used",
-      "Fix the files of cluster.tls.",
+      "Fix the certificate and key files that cluster.tls names.",
       "The files of `cluster.tls` changed and cannot be used. The previous certificate stays in use"
           + " until it expires.",
       "Fix the file that the message names."),
@@ -216,7 +220,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "Members communicate without TLS",
-      "Create certificates, or keep the members on a private network.",
+      "Run ssyncd tls init, or keep the members on a private network.",
       "Members communicate without TLS, so anyone who can read the network can read sessions."
           + " Without a shared key, any user on a member's host can also impersonate that member."
           + " Only the log at startup and `ssyncd --check` report this.",
@@ -228,18 +232,18 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The pair has no shared key",
       "Give both daemons the same --key-file.",
-      "A pair that was started with flags and `--insecure` has no shared key, so it trusts anyone"
-          + " who can reach the port. Only the log at startup reports this.",
-      "Give both daemons `--key-file`."),
+      "In pair mode with `--insecure`, the daemons have no shared key and trust anyone who can"
+          + " reach the port. Only the log at startup reports this.",
+      "Start both daemons with the same `--key-file`."),
   ALL_ADDRESSES(
       Topic.CLUSTER,
       Severity.NOTICE,
       Privacy.PRIVATE,
-      "The master listens on all addresses",
+      "The master in pair mode listens on all addresses",
       "Use -a or --bind, or restart after the backup has joined.",
       "`ssyncd -M` listens on all addresses, because its backup has not connected yet. Only the log"
           + " at startup reports this.",
-      "Use `-a` or `--bind`. The warning also ends at the first start after the backup has"
+      "Use `-a` or `--bind`. The warning also clears at the first start after the backup has"
           + " connected."),
   POUND_UNREACHABLE(
       Topic.POUND,
@@ -255,9 +259,9 @@ public enum WarningCatalogue {
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Pound does not answer",
+      "Pound does not respond",
       "If Pound stays hung, restart it.",
-      "A Pound accepted a request on its session socket and does not answer.",
+      "Pound accepted a request on its session socket and has not responded.",
       "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. Where"
           + " Pound has a monitor process, `kill -9` on its worker is enough."),
   POUND_GARBAGE(
@@ -266,8 +270,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The session socket does not speak Pound's protocol",
       "Check that the socket belongs to Zevenet's version of Pound.",
-      "The data from a farm's session socket is not Pound's protocol. The message gives the"
-          + " position.",
+      "The data from a farm's session socket does not follow Pound's protocol. The message gives"
+          + " the position of the invalid data.",
       "Check that the process is Zevenet's version of Pound."),
   POUND_PEER_REFUSED(
       Topic.POUND,
@@ -284,7 +288,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The path of the session socket is not a socket",
       "Check http.socket-dir.",
-      "The path of a farm's session socket is not a socket. The message says what it is.",
+      "The path of a farm's session socket exists but is not a socket. The message gives the file"
+          + " type.",
       "Check `http.socket-dir`."),
   POUND_SESSIONS_LIMIT(
       Topic.POUND,
@@ -292,20 +297,21 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound holds more sessions than the limit",
       "Raise http.max-sessions on all members.",
-      "A Pound holds more sessions than `http.max-sessions`. The daemon does not track the excess.",
+      "A Pound holds more sessions than `http.max-sessions`. The excess sessions are not"
+          + " replicated.",
       "Raise `http.max-sessions` on all members."),
   POUND_DEAF(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Pound reports no sessions",
+      "Pound sends no session events",
       "Restart that Pound, or kill -9 its worker if it has a monitor process.",
-      "A Pound creates sessions but reports none. This happens after a daemon that was connected to"
-          + " it was killed.",
-      "Run `kill -9` on the worker whose pid the message names. Its monitor starts a new worker at"
-          + " once, which serves 2 s later. Do not use a plain `kill`, which removes Pound's"
-          + " control socket, or `SIGHUP`, which stops Pound. A Pound without a monitor is a single"
-          + " process: restart it instead.",
+      "Pound creates sessions but sends no session events, so they are not replicated. This happens"
+          + " after a daemon that was connected to Pound was killed.",
+      "Run `kill -9` on the worker process whose pid the message names. Pound's monitor process"
+          + " starts a new worker, which serves clients 2 s later. Do not use a plain `kill`, which"
+          + " removes Pound's control socket, or `SIGHUP`, which stops Pound. If Pound has no"
+          + " monitor process, restart Pound instead.",
       WarningField.PID,
       WarningField.MONITOR) {
     @Override
@@ -323,9 +329,9 @@ public enum WarningCatalogue {
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "The leader's Pound reports no sessions",
+      "The leader's Pound sends no session events",
       "Follow the advice for pound-deaf.",
-      "This node is the leader, but one of its Pounds reports no sessions (`pound-deaf`)."
+      "This member is the leader, but one of its Pounds sends no session events (`pound-deaf`)."
           + " Leadership moves to a member with more working Pounds, if there is one.",
       "See `pound-deaf`."),
   MEMBER_UNPREPARED(
@@ -334,10 +340,11 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member would refuse sessions after a failover",
       "Run ssyncdctl status on that member for the cause.",
-      "A member would refuse a farm's sessions if it took over now, usually because its Pound is"
-          + " not known to have read the current `pound.cfg`. Where the VIP follows the leader"
-          + " (`promotion.track-file`), any other member takes over first. `ssyncdctl switch"
-          + " master` on that member needs `--force` while another member is better prepared.",
+      "After a failover to this member, its Pound would refuse a farm's sessions. The usual cause"
+          + " is that Pound may not have read the current `pound.cfg`. If the VIP follows the"
+          + " leader (`promotion.track-file`), other members are preferred as leader. `ssyncdctl"
+          + " switch master` on the affected member needs `--force` while another member is better"
+          + " prepared.",
       "Run `status` on that member for the cause. Restart its Pound while another member serves,"
           + " which affects no client."),
   CONFIGURATION_NEWER_THAN_PROCESS(
@@ -346,9 +353,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "pound.cfg changed after Pound started",
       "Restart that Pound.",
-      "A farm's `pound.cfg` changed after its Pound started and before this daemon read it, so the"
-          + " configuration that Pound uses is unknown. Its sessions are collected by position, as"
-          + " in the first release, and none is written to it.",
+      "A farm's `pound.cfg` changed after Pound started and before this daemon read it, so Pound's"
+          + " running configuration is unknown. Its sessions are replicated by the position of"
+          + " their service and backend instead of by name. No sessions are written to that Pound.",
       "Restart that Pound. On a standby, do so at once, because no client is affected. Until then,"
           + " do not reorder `pound.cfg` on any balancer: a session could be assigned to another"
           + " service's backend with the same address."),
@@ -358,8 +365,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound has not read its changed pound.cfg",
       "Check ssyncdctl write --dry-run http, then restart that Pound.",
-      "A farm's `pound.cfg` declares different services, backends or sessions than when its Pound"
-          + " read it. The old configuration applies until Pound restarts.",
+      "The services, backends or session settings in a farm's `pound.cfg` have changed since Pound"
+          + " read the file. The old configuration applies until Pound restarts.",
       "Restart that Pound. `ssyncdctl write --dry-run http` lists the sessions that the new file"
           + " would refuse."),
   CONFIGURATION_DIFFERS(
@@ -367,7 +374,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "pound.cfg differs between members",
-      "Use the same services, sessions and backends on all members.",
+      "Use the same services, session settings and backends on all members.",
       "A farm's `pound.cfg` differs between members in settings that affect sessions: listener"
           + " ports, services and the requests they match, session type, ID and TTL, or backends.",
       "Make these settings equal, and restart each Pound whose file changed. Order, listener"
@@ -386,8 +393,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "pound.cfg does not exist",
       "Check the path in http.farms or http.config-pattern.",
-      "A farm's `pound.cfg` does not exist. Its sessions are collected on this host, but never"
-          + " written to Pound.",
+      "A farm's `pound.cfg` does not exist. Sessions from this host's Pound are replicated, but no"
+          + " sessions are written to it.",
       "Check the path in `http.farms` or `http.config-pattern`. The file is read as soon as it"
           + " appears."),
   RENAMED_SERVICE(
@@ -397,8 +404,8 @@ public enum WarningCatalogue {
       "Services have different names on this member",
       "Use the same service names everywhere; see ssyncdctl write --dry-run http.",
       "This host's Pound would refuse sessions although it has their backends, because its"
-          + " `pound.cfg` names their services differently. After a service was renamed on all"
-          + " members, the warning ends within the longest TTL.",
+          + " `pound.cfg` names their services differently. If a service was renamed on all"
+          + " members, the warning clears when the old sessions expire.",
       "Use the same service names on all members. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   SESSIONS_REFUSED(
@@ -407,31 +414,31 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This member's Pound would refuse sessions",
       "Use the same pound.cfg everywhere; see ssyncdctl write --dry-run http.",
-      "This host's `pound.cfg` has several services of one name on a port, or another address for a"
-          + " backend, so a failover to this host would move clients. The message gives the"
-          + " reason.",
+      "This host's `pound.cfg` has several services with the same name on one port, or a different"
+          + " address for a backend. A failover to this host would send clients to other backends."
+          + " The message gives the reason.",
       "Correct `pound.cfg` and restart that Pound. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   GLOBAL_SESSIONS(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Services outside of listeners keep sessions",
-      "Move these services into listeners.",
-      "Services outside of listeners keep sessions, and Pound does not report which service these"
-          + " belong to. They are not replicated. Neither are sessions that look the same: those on"
-          + " the first backend of the first service, if it shares its address with a backend of"
-          + " such a service. `ssyncd_sessions_untold_total` counts them.",
-      "Move these services into listeners."),
+      "Sessions of Pound's global services are not replicated",
+      "Move these services into a listener in pound.cfg.",
+      "Pound does not report which global service (one outside any listener) a session belongs to,"
+          + " so these sessions are not replicated. If the first backend of the first service has"
+          + " the same address as a global service's backend, its sessions are not replicated"
+          + " either. `ssyncd_sessions_untold_total` counts the affected sessions.",
+      "Move these services into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Disabled backends are not replicated",
       "Check http.farms.FARM.poundctl.",
-      "What operators disable in a farm's Pound with `poundctl` is not replicated to the next"
-          + " balancer. Either the tool fails, or none is configured. Only `--check` and the log at"
-          + " startup report the second case.",
+      "Backends that an operator disables with `poundctl` will be enabled again after a failover,"
+          + " because `poundctl` fails or is not configured. Only `--check` and the log at startup"
+          + " report a missing setting.",
       "Set `http.farms.FARM.poundctl`, or fix the failure that the message names."),
   POUNDCTL_FAILED(
       Topic.POUND,
@@ -448,77 +455,83 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Clients reach a follower",
       "Move the VIP, or run ssyncdctl switch master on this member.",
-      "Clients have been reaching a follower's Pound for 30 s. The message says whether their"
-          + " sessions are forwarded to the leader. They are not if the VIP is elsewhere, with"
-          + " `http.adopt = never`, or if the leader is unreachable or runs 1.0.0.",
-      "Move the VIP, or run `ssyncdctl switch master` on this node."),
+      "A follower's Pound has received client traffic for 30 s. The message says whether the new"
+          + " sessions are forwarded to the leader. They are not forwarded if another host holds"
+          + " the VIP, if `http.adopt = never` is set, or if the leader is unreachable or runs"
+          + " 1.0.0.",
+      "Move the VIP, or run `ssyncdctl switch master` on this member."),
   NOT_KEPT_CURRENT(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A standby's Pound is not up to date",
-      "Wait after a start. Otherwise bring the VIP and the leader together.",
-      "This follower has paused writes to a Pound that it normally keeps current"
-          + " (`http.materialise`), because `http.adopt = never` and the Pound has traffic, this"
-          + " host holds the VIP, or it was the leader a moment ago and the VIP's location is"
-          + " unknown. Alternatively, this daemon or its Pound has just started and sessions are"
-          + " still being written, so a failover to this node would wait for them.",
-      "Move the VIP or the leadership. The pause ends 5 s after the last traffic or after"
-          + " this node led. After a start, wait before you take the next balancer out of"
-          + " service."),
+      "Wait if just started. Otherwise move the VIP to the leader.",
+      "The standby sync (`http.materialise`) to a Pound is paused or incomplete. With `http.adopt ="
+          + " never`, it pauses while that Pound has traffic, while this host holds the VIP, or"
+          + " just after this member was leader if the VIP holder is unknown. It is incomplete just"
+          + " after the daemon or Pound has started. A failover to this member would wait for the"
+          + " missing sessions.",
+      "Move the VIP to the leader, or leadership to the VIP holder. The pause ends 5 s after the"
+          + " last traffic or after this member was last the leader. After a start, wait for the"
+          + " warning to clear before you put the next balancer into maintenance mode."),
   SINK_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Sessions could not be written",
-      "Check that the proxy or the rules are up. The write is retried.",
-      "A write to a Pound or to the kernel's tables failed. It is retried.",
-      "The message gives the cause. Check that Pound is running."),
+      "Records could not be restored on this host",
+      "Check that Pound runs or the rules are loaded. The write is retried.",
+      "A write to Pound, an xt_recent table or an nftables map failed. The daemon retries the"
+          + " write.",
+      "Fix the cause that the message names. Check that Pound is running, or that the farm's"
+          + " firewall rules are loaded."),
   SINK_PARTIAL(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Some sessions were not written",
+      "Some records could not be restored on this host",
       "Run ssyncdctl write all --dry-run for the records and reasons.",
-      "Part of the last write was refused or did not verify. The warning ends when that process is"
-          + " written completely or replaced, when another member leads, or when no record in the"
-          + " cluster is as old as that write.",
+      "Some records of the last write were refused, or had a different value when read back. The"
+          + " warning clears after a complete write, when Pound restarts, when another member"
+          + " becomes leader, or when all records from the time of that write have expired or been"
+          + " renewed.",
       "`ssyncdctl write all --dry-run` lists the records and reasons. Usually this host's"
           + " `pound.cfg` or rules differ from those of the other members."),
   PROMOTION_LATE(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "The takeover is overdue",
-      "Wait, and see sink-failed if present. Written farms are served.",
-      "This node has led for longer than `promotion.deadline`, and not every Pound and table has"
-          + " been written. The message counts the missing records of each farm or kind. Those that"
-          + " are written are served.",
+      "The promotion is taking longer than its deadline",
+      "Wait. If the warning sink-failed is also shown, fix its cause.",
+      "This member has been the leader for longer than `promotion.deadline`, and is still restoring"
+          + " records. The message counts the missing records of each farm or record kind. Farms"
+          + " that are already restored are being served.",
       "Wait. If `sink-failed` is also reported, fix that."),
   NOT_WRITTEN(
       Topic.WRITES,
       Severity.NOTICE,
       Privacy.PUBLIC,
-      "Some records would not be written after a failover",
-      "If that is not intended, enable or start it here; see promotion.write.",
-      "The cluster holds records that this node would not write if it took over. Their farm or kind"
-          + " is stopped, is not configured on this host, or is excluded from `promotion.write`.",
-      "Enable the farm or kind in the configuration, run `ssyncdctl start`, or correct"
+      "Some records would not be restored after a failover",
+      "Enable or start the farm or record kind here, and check promotion.write.",
+      "The cluster holds records that this member would not restore after a failover. Their farm or"
+          + " record kind is stopped, is not configured on this host, or is excluded from"
+          + " `promotion.write`.",
+      "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
           + " `promotion.write`. Use `clear` only if the records are obsolete on all members."),
   CLEAR_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Cleared records remain in the kernel",
-      "Repeat the clear or purge. Otherwise the records return.",
+      "Repeat the clear or purge, or the records will be replicated again.",
       "Records that `clear` or `purge` removed are still in this host's kernel. The message gives"
           + " the cause.",
-      "Repeat the command. Otherwise the records return when this node leads."),
+      "Repeat the command. Otherwise the records are replicated again when this member becomes"
+          + " leader."),
   TABLE_FULL(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "The replicated table is full",
+      "The limit on replicated records is reached",
       "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
       "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` is reached. New records are"
           + " not replicated.",
@@ -527,7 +540,7 @@ public enum WarningCatalogue {
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Changes were too large for the log",
+      "Changes were too large for a Raft log entry",
       "This is a bug. Report it with the daemon's log.",
       "Within the last hour, changes were lost because they did not fit into a log entry.",
       "This is a bug. Report it with the daemon's log."),
@@ -535,30 +548,30 @@ public enum WarningCatalogue {
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "A farm or kind cannot be opened",
+      "Replication of a farm or record kind cannot start",
       "Fix the cause named above. The daemon retries every 30 s.",
-      "A farm or the kernel's tables cannot be opened on this host.",
+      "Replication of a farm, of the xt_recent tables or of the nftables maps cannot be started on"
+          + " this host.",
       "Fix the cause that the message names. The daemon retries every 30 s."),
   TOO_MANY_FEEDS(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Too many feeds are started",
+      "Too many farms are started",
       "Stop some farms: ssyncdctl stop http FARM",
-      "More than 256 feeds are started. Each farm is a feed, and so are the kernel's tables and its"
-          + " maps.",
-      "Stop some with `ssyncdctl stop http FARM`."),
+      "More than 256 farms are started, and the excess is not replicated. All xt_recent tables"
+          + " together count as one farm, and so do all nftables maps.",
+      "Stop some farms with `ssyncdctl stop http FARM`."),
   TABLE_EMPTIED(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "A kernel table was recreated empty",
-      "Find out what reloads the firewall rules so often.",
-      "A kernel table or nftables map was recreated without its entries, for example by a firewall"
-          + " reload. The entries are written back, at most every 10 s. Entries that are removed"
-          + " from an existing table are [not written"
-          + " back](../internals/decisions/kernel-tables.md#what-is-taken-out-stays-out).",
-      "Find out what reloads the rules so often."),
+      "A kernel table or map was recreated empty",
+      "Find out which program reloads the firewall rules so often.",
+      "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
+          + " The daemon restores its records, at most once every 10 s. Records that are deleted"
+          + " from an existing table or map are not restored.",
+      "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
       Severity.DEGRADED,
@@ -572,7 +585,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An xt_recent table is missing",
-      "Load the same rules as on the other members.",
+      "Load the same iptables rules as on the other members.",
       "The cluster has entries for a table that no rule on this host uses, or that `recent.tables`"
           + " excludes. The entries stay in the cluster and are not written.",
       "Load the same rules as on the other members. If the farm no longer exists, run `ssyncdctl"
@@ -583,8 +596,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "An xt_recent table is too small",
       "Give xt_recent the same ip_list_tot on all members.",
-      "A table on this host holds fewer clients than the cluster has for it. The oldest are not"
-          + " written.",
+      "An xt_recent table on this host is too small for the replicated entries. The oldest entries"
+          + " are not restored.",
       "Give `xt_recent` the same `ip_list_tot` on all members."),
   TABLE_UNREADABLE(
       Topic.KERNEL,
@@ -592,23 +605,24 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A kernel table cannot be read",
       "Fix the cause named above. The read is retried.",
-      "A table cannot be read. The read is retried.",
+      "An xt_recent table or nftables map cannot be read, so its changes are not replicated. The"
+          + " daemon retries.",
       "Fix the cause that the message names."),
   JIFFIES_CLOCK(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "The kernel's tick counter cannot be read",
+      "The kernel's jiffies counter cannot be read",
       "Let the daemon read /proc/timer_list.",
-      "The kernel's tick counter cannot be read, so the ages of entries are unknown and changes are"
-          + " not replicated.",
+      "The kernel's jiffies counter cannot be read, so the ages of xt_recent entries are unknown"
+          + " and changes are not replicated.",
       "The message gives the cause. Usually the daemon cannot read `/proc/timer_list`, which only"
           + " root may read."),
   RECENT_FAILURE(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "An internal error stopped the reading of tables",
+      "An internal error occurred while reading kernel tables",
       "This is a bug. Report it with the daemon's log.",
       "An internal error prevented ssyncd from reading the tables. The read is retried.",
       "This is a bug. Report it with the daemon's log."),
@@ -618,20 +632,22 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Entries have more hits than are replicated",
       "Use a --hitcount of at most 4096.",
-      "A kernel table has entries with more than 4,096 hits. The cluster keeps the newest 4,096 of"
-          + " each. On the next leader, a rule with a larger `--hitcount` matches only after the"
-          + " client has made up the difference.",
-      "Use a `--hitcount` of at most 4,096, which matches on the next leader at once."),
+      "An xt_recent table has entries with more than 4,096 hits, but only the newest 4,096 hits of"
+          + " each are replicated. After a failover, a rule with a larger `--hitcount` matches only"
+          + " after the client has sent enough further packets.",
+      "Use a `--hitcount` of at most 4,096."),
   TABLE_SLOW(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "A large table is polled rarely",
-      "Split the clients among several tables, or lower ip_list_tot.",
-      "A table is so large that it is read less often than every 5 s, or an nftables map less often"
-          + " than every 5 minutes. More frequent reads would exceed its share of the CPU and of"
-          + " the kernel's lock. The message says how late changes are replicated.",
-      "Split the clients among several tables, or lower `ip_list_tot`."),
+      "A large table or map is polled infrequently",
+      "Split the clients among several tables or maps, or reduce the size.",
+      "An xt_recent table is so large that it is polled less often than every 5 s, or an nftables"
+          + " map less often than every 5 minutes. More frequent polls would use too much CPU and"
+          + " hold the kernel's lock for too long. The message gives the resulting replication"
+          + " delay.",
+      "Split the clients among several tables or maps. Alternatively, lower `ip_list_tot` for"
+          + " xt_recent, or the `size` or `timeout` of an nftables map."),
   REMOVAL_FAILED(
       Topic.KERNEL,
       Severity.DEGRADED,
@@ -644,8 +660,8 @@ public enum WarningCatalogue {
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "conntrack does not run",
-      "Check CAP_NET_ADMIN and nf_conntrack_netlink. Tables are polled.",
+      "The conntrack tool is not running",
+      "Check that the daemon has CAP_NET_ADMIN; modprobe nf_conntrack_netlink.",
       "The tool in `recent.conntrack` does not run, so new clients are only detected when the"
           + " tables are polled.",
       "The message gives the cause. The tool needs CAP_NET_ADMIN and the kernel's"
@@ -666,30 +682,31 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An nftables map is missing",
-      "Load the farm's rules, and check nft.maps.",
+      "Load the rules with nft -f FILE. Compare nft list maps with nft.maps.",
       "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
           + " excludes. The elements stay in the cluster and are not written. Alternatively, a name"
           + " in `nft.maps` or `nft.backends` matches no map or set.",
-      "Load the farm's rules, or correct the name. If the farm no longer exists, run `ssyncdctl"
-          + " clear nft FAMILY TABLE MAP`."),
+      "Load the farm's rules with `nft -f FILE`, and enable `nftables.service` to load them at"
+          + " boot. Compare the output of `nft list maps` with `nft.maps`. If the farm no longer"
+          + " exists, run `ssyncdctl clear nft FAMILY TABLE MAP`. See"
+          + " [nftables](../guides/nftables.md)."),
   NFT_TYPE_DIFFERS(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "An nftables map is declared differently",
-      "Load the same rules on all members.",
-      "A map is declared differently than on the member that its elements come from, or cannot hold"
-          + " them at all: it has other types, no timeout, or intervals. The message shows both"
-          + " declarations.",
-      "Load the same rules on all members."),
+      "Compare nft -t list maps on all members, and use the same declaration.",
+      "A map on this host cannot hold the replicated elements, because it has different types, no"
+          + " timeout, or intervals. The message shows the local and the replicated declaration.",
+      "Compare the output of `nft -t list maps` on all members, and declare the map identically."),
   NFT_MAP_FULL(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An nftables map is almost full",
-      "Declare that map with a larger size.",
+      "Raise the map's size in the nftables rules on all members.",
       "A map is 90% full. When it is full, new clients are served but get no sticky session.",
-      "Declare the map with a larger `size`."),
+      "Raise the map's `size` in the nftables rules on all members."),
   NFT_MAPS_TWICE(
       Topic.KERNEL,
       Severity.NOTICE,
@@ -715,8 +732,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The leader does not hold the VIP",
       "If this persists, move the VIP or run ssyncdctl switch backup.",
-      "This node is the leader but does not hold the VIP, so it collects no sessions. The message"
-          + " names the holder.",
+      "This member is the leader but does not hold the VIP, so it ingests no sessions. The message"
+          + " names the VIP holder.",
       "Wait first, because leadership moves to the holder after `promotion.hold-down`. If the"
           + " warning persists, move the VIP or run `ssyncdctl switch backup`. If no member holds"
           + " the VIP, keepalived's log gives the cause."),
@@ -725,26 +742,26 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Several hosts hold the VIP",
-      "Check that keepalived runs on these hosts and that VRRP passes.",
-      "More than one host holds the VIP. The network is split, or keepalived was killed and left"
-          + " the address behind. The message names the hosts.",
+      "Check that keepalived runs on these hosts and that VRRP is not blocked.",
+      "More than one host holds the VIP. The network is partitioned, or keepalived was killed and"
+          + " did not remove the VIP. The message names the hosts.",
       "Restore VRRP traffic between them. Where keepalived was killed, start it or run `ip addr"
           + " del`."),
   VIP_UNKNOWN(
       Topic.VIP,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "The location of the VIP is unknown",
+      "The VIP holder is unknown",
       "Set promotion.vip.",
       "This host's addresses cannot be read. Alternatively, `promotion.vip` is not set and"
           + " keepalived has sent no notification since the daemon started.",
-      "Set `promotion.vip`. Otherwise the warning ends with keepalived's next notification, which a"
-          + " reload alone may not trigger."),
+      "Set `promotion.vip`. Otherwise the warning clears with keepalived's next notification, which"
+          + " a reload alone may not trigger."),
   VIP_REFUSED(
       Topic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "keepalived refuses the VIP on a host",
+      "keepalived would not take the VIP on a host",
       "Start keepalived on that host. If it runs, read its log.",
       "keepalived would not take the VIP on a host, regardless of the track file. It is stopped, or"
           + " something that it tracks has failed, such as its HTTP check of Pound.",
@@ -784,10 +801,11 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A file set is configured differently on members",
       "Give all members the same files.sets, then run ssyncdctl reload.",
-      "The members' configurations of a [set](../guides/file-sets.md) differ in the keys that the"
-          + " message names, one member lacks the set, or two members share one directory. The"
-          + " leader's configuration decides which members hold the set. No version can be written"
-          + " until every member, including witnesses, has a `files` section.",
+      "The configuration of a [file set](../guides/file-sets.md) differs between members, one"
+          + " member lacks the file set, or two members share one directory. The message names the"
+          + " keys that differ. The leader's configuration decides which members hold the file set."
+          + " No version can be published until every member, including witnesses, has a `files`"
+          + " section.",
       "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
           + " `path` and `members` need a restart."),
   FILES_UNPUBLISHED(
@@ -795,7 +813,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Local edits are not published",
-      "Run ssyncdctl files diff SET, then files write or restore --last-known.",
+      "Review with ssyncdctl files diff SET; publish with files write SET.",
       "This host's files differ from the live version. An edit is waiting for `files write`"
           + " (`collect = by-hand`) or for a quorum, or it was refused.",
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
@@ -804,65 +822,67 @@ public enum WarningCatalogue {
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Some files of a set are not replicated",
+      "Some files of a file set are not replicated",
       "Fix each file as the message says, or exclude it on all members.",
-      "The message names files that a member [leaves out of its"
-          + " versions](../guides/file-sets.md#withheld-files): they keep changing, stay open for"
-          + " writing, have an ACL, or have a name that is not UTF-8 or has a control character."
-          + " The rest of the set is replicated.",
+      "The files that the message names are [not published](../guides/file-sets.md#withheld-files),"
+          + " because they keep changing, stay open for writing, have an ACL, or have a name that"
+          + " is not UTF-8 or contains a control character. The rest of the file set is"
+          + " replicated.",
       "Fix each file as the message says, or add it to `exclude` on all members. The file is"
-          + " published, and the warning ends, when the cause is gone."),
+          + " published, and the warning clears, when the cause is gone."),
   FILES_NOT_STARTED(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A file set has not been started",
-      "On the member whose files are right, run ssyncdctl files write SET.",
-      "A [set](../guides/file-sets.md) is declared but has no version yet. None of its files are"
-          + " replicated.",
-      "Run `ssyncdctl files write SET` on the member whose files are right."),
+      "On the member with the correct files, run ssyncdctl files write SET.",
+      "A [file set](../guides/file-sets.md) is declared but has no published version yet. None of"
+          + " its files are replicated.",
+      "Run `ssyncdctl files write SET` on the member that has the correct files."),
   FILES_DISPLACED(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "An edit left the live directory",
-      "Copy back what you still want, then run ssyncdctl files dismiss SET.",
-      "A user's content was [replaced or rolled back](../guides/file-sets.md#displaced-edits), and"
-          + " is in no version. Every member reports the member, the file, the reason and the path"
-          + " of the copy. An undone deletion or change of owner or mode is reported too, and has"
-          + " no copy. The warning affects neither leadership nor the VIP.",
-      "Review the copy on the member that the message names. The warning ends when a version has"
-          + " that content or change at that path, or with `ssyncdctl files dismiss SET` on any"
-          + " member."),
+      "A local edit was replaced or rolled back",
+      "Review the conflict copy, then run ssyncdctl files dismiss SET.",
+      "A local edit was [replaced or rolled back](../guides/file-sets.md#displaced-edits), and no"
+          + " published version contains it. Every member reports the affected member, the file,"
+          + " the reason and the path of the conflict copy. A reverted deletion or change of owner"
+          + " or mode is reported too, but has no conflict copy. The warning affects neither"
+          + " leadership nor the VIP.",
+      "Review the conflict copy on the member that the message names. The warning clears when the"
+          + " edit is published, or when you run `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
       Topic.FILES,
       Severity.NOTICE,
       Privacy.PRIVATE,
-      "Conflicting local edits were set aside",
+      "This host has conflict copies of local edits",
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
-      "This host has copies of edits that left the live directory. They include dismissed copies"
-          + " and those that release 1.0.0 made, which `files-displaced` does not report.",
-      "Review `.ssyncd/aside/VERSION` below the set's `path`, and copy what you still want into the"
-          + " live files. Deleting those directories ends the warning. If `files-displaced` names"
-          + " them, run `ssyncdctl files dismiss SET` first."),
+      "This host has conflict copies of edits that were replaced or rolled back. They include"
+          + " dismissed copies and copies made by release 1.0.0, which `files-displaced` does not"
+          + " report.",
+      "Review `.ssyncd/aside/VERSION` below the file set's `path`, and copy any edits that you need"
+          + " into the live files. Delete those directories to clear the warning. If"
+          + " `files-displaced` names them, run `ssyncdctl files dismiss SET` first."),
   FILES_BEHIND(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A member lacks the live version of a file set",
       "Fix the cause named above. The daemon retries.",
-      "A member does not hold the live version: its check rejects it, an owner is unknown there, or"
-          + " its disk is full. Alternatively, its service could not reload the version, or a first"
-          + " version was rolled back and no earlier one exists.",
+      "A member does not have the live version of a file set, because its `check` program rejects"
+          + " the version, a file's owner is unknown on that host, or its disk is full. The warning"
+          + " also appears if its `reload` program failed, or if the first version was rolled"
+          + " back.",
       "Fix the cause that the message names. The daemon retries."),
   FILES_SHRUNK(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Most files of a set have disappeared",
+      "Most files of a file set have disappeared",
       "Check the mount, then run ssyncdctl files restore SET --last-known.",
-      "More than half of a set's files are gone on this host, its directory is missing, or another"
-          + " file system is mounted there. The change is not published.",
+      "More than half of a file set's files are gone on this host, its directory is missing, or"
+          + " another file system is mounted there. The change is not published.",
       "Mount or create the directory. `ssyncdctl files restore SET --last-known` brings deleted"
           + " files back. `ssyncdctl files write SET --force` deletes them on all members"
           + " instead."),
@@ -871,9 +891,10 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Only one disk holds the live version",
-      "Bring another member of the set back before this disk fails.",
-      "Only one disk holds the live version.",
-      "Bring another member of the set back before that disk fails."),
+      "Start another member of the file set, so that it makes a second copy.",
+      "Only one member has the live version of a file set. The version is lost if that member's"
+          + " disk fails.",
+      "Start another member of the file set, so that it makes a second copy."),
   FILES_UNWATCHED(
       Topic.FILES,
       Severity.DEGRADED,
@@ -888,9 +909,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The systemd unit blocks a file set",
       "Add the directory to the unit's files.conf drop-in, and restart ssyncd.",
-      "The daemon's systemd unit prevents a set from going live on this host. The set's directory"
-          + " is read-only for the daemon, or its `check` may not create a mount namespace."
-          + " Sessions are not affected.",
+      "The daemon's systemd unit prevents it from updating a file set on this host. The directory"
+          + " is read-only for the daemon, or the `check` program may not create a mount namespace."
+          + " Sticky sessions are not affected.",
       "Install [files.conf](../../deploy/systemd/files.conf) as a drop-in of the unit, list the"
           + " directory in it, and restart the daemon."),
   FILES_PROGRAM(
@@ -899,7 +920,7 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A file set's check or reload cannot be run",
       "Install the program, or check its path. Sessions are not affected.",
-      "A set's `check` or `reload` program cannot be run, so no version of the set goes live on"
+      "A file set's `check` or `reload` program cannot be run, so no version can be activated on"
           + " this host. The log at startup and `ssyncd --check` report this.",
       "Install the program, or check its path and permissions."),
   FILES_PLAIN_TEXT(
@@ -916,7 +937,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A dataset has not been started",
-      "Make the member with the data the leader, then ssyncdctl data start SET.",
+      "Make the member with the data the leader; run ssyncdctl data start SET.",
       "A [dataset](../guides/datasets.md) is declared but has no generation yet. None of its data"
           + " is copied or changed.",
       "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
@@ -926,17 +947,18 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A dataset is not live on the leader",
-      "Find a copy with ssyncdctl data, and run ssyncdctl switch master there.",
-      "A set is not live on the leader. The leader's `status` gives the cause.",
-      "Bring back a member that has a copy, or run `ssyncdctl switch master` on one. `ssyncdctl"
-          + " data` lists the copies."),
+      "Find a replica with ssyncdctl data; run ssyncdctl switch master there.",
+      "The leader has not activated a dataset, so applications cannot use it. `ssyncdctl status` on"
+          + " the leader gives the cause.",
+      "Start a member that has a replica, or run `ssyncdctl switch master` on one. `ssyncdctl data`"
+          + " lists the replicas."),
   DATA_BEHIND(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "A copy of a dataset is out of date",
+      "A replica of a dataset is out of date",
       "Run ssyncdctl status on that member; check data.limit and data.port.",
-      "A copy is missing, is older than three times `data.every` plus one minute, or its member"
+      "A replica is missing, is older than three times `data.every` plus one minute, or its member"
           + " reports a failure. A failover to that member would lose the newer data.",
       "Run `ssyncdctl status` on that member. Check that it can reach the leader's `data.port`, and"
           + " that `data.limit` exceeds the write rate."),
@@ -944,19 +966,19 @@ public enum WarningCatalogue {
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "An absent member will soon need a full copy",
-      "Bring that member back. After data.away it may need a full copy.",
-      "The generation from which an absent member would resume expires within one day"
-          + " (`data.away`), or has expired.",
-      "Bring the member back before then, or let it pull a full copy afterwards."),
+      "An absent member will soon need a full dataset transfer",
+      "Start that member. After data.away it may need a full transfer.",
+      "The generation that an absent member needs for an incremental transfer expires within one"
+          + " day (`data.away`), or has expired.",
+      "Start the member before the generation expires. Otherwise it needs a full transfer."),
   DATA_FULL(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The pool of a dataset is full",
-      "Free space in that pool; check data.keep and what was set aside.",
-      "The pool has no room for the incoming data, or less than `data.min-free`. Old generations"
-          + " are removed first, then no new ones are created.",
+      "Free space in the pool: lower data.keep, or drop preserved copies.",
+      "The pool has too little free space for the incoming data, or less than `data.min-free`. The"
+          + " daemon removes old generations first, and then stops creating new ones.",
       "Free space, for example with `ssyncdctl data drop NAME` or a lower `data.keep`. Replication"
           + " then resumes. Deleted files remain in the newest generation: run `data snapshot SET`,"
           + " then `data pull SET` on each other balancer."),
@@ -965,57 +987,58 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset is still in use on the former leader",
-      "Stop or unmount what uses it, ideally in hooks.draining.",
+      "Stop the program or unmount the mount, ideally in hooks.draining.",
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
-          + " still uses the set. The daemon retries.",
-      "Stop or unmount the user that the message names; on ZFS, `fuser -vm` finds it. Let the"
-          + " `draining` [hook](hooks.md#hooks)"
-          + " do so in future."),
+          + " still uses the dataset. The daemon retries.",
+      "Stop the program or remove the mount that the message names. On ZFS, `fuser -vm` finds it."
+          + " Configure the `draining` [hook](hooks.md#hooks) to do this automatically."),
   DATA_FAILED(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset operation failed",
       "Fix the cause named above. The daemon retries.",
-      "An operation on this host failed. The daemon retries.",
+      "A dataset operation on this host failed. The daemon retries.",
       "Fix the cause that the message names. `ssyncd --check` tests the programs and pools."),
   DATA_ASIDE(
       Topic.DATASETS,
       Severity.NOTICE,
       Privacy.PUBLIC,
-      "Unreplicated data was set aside",
-      "Copy what you need from it, then run ssyncdctl data drop NAME.",
-      "Data that may exist only on this host was set aside instead of being overwritten.",
-      "Copy what you need into the live set. `ssyncdctl data drop NAME` destroys the rest and ends"
-          + " the warning."),
+      "Unreplicated data was kept as a preserved copy",
+      "Recover any files you need, then run ssyncdctl data drop NAME.",
+      "Data that may exist only on this host was kept as a preserved copy instead of being"
+          + " overwritten.",
+      "Copy the files that you need into the live dataset. `ssyncdctl data drop NAME` destroys the"
+          + " preserved copy and clears the warning."),
   DATA_NESTED(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Part of a dataset's directory is not replicated",
-      "Make them plain directories, or list them in data.sets.NAME.unreplicated.",
-      "A nested btrfs subvolume or another file system lies below the live set. No copy has its"
-          + " contents, so the standbys are not ready.",
-      "Convert it to a plain directory, or move it into a set of its own. If its contents need no"
-          + " copy, list it in `data.sets.NAME.unreplicated` on all members, and restart them in"
-          + " turn."),
+      "Use plain directories, or list the paths in data.sets.NAME.unreplicated.",
+      "The live dataset contains a nested btrfs subvolume or another file system. Its contents are"
+          + " not replicated, so the standbys are not ready.",
+      "Convert it to a plain directory, or make it a separate dataset. If its contents need no"
+          + " replica, list it in `data.sets.NAME.unreplicated` on all members, and restart them"
+          + " one by one."),
   DATA_STRAY(
       Topic.DATASETS,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A standby has files at a dataset's live path",
-      "Copy what you need into the live set, and delete the files on this standby.",
-      "This standby has files at the path where the set would go live. They are not replicated,"
-          + " and a failover sets them aside.",
-      "Copy what you need into the live set, and delete the files on the standby. If they return,"
-          + " stop the program that writes them in the `follower` [hook](hooks.md#hooks)."),
+      "Copy needed files to the live dataset, then delete them on this standby.",
+      "This standby has files at the path where the dataset is mounted after a failover. They are"
+          + " not replicated, and a failover moves them to a preserved copy.",
+      "Copy the files that you need into the live dataset, and delete them on the standby. If they"
+          + " reappear, use the `follower` [hook](hooks.md#hooks) to stop the program that writes"
+          + " them."),
   DATA_DIFFER(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Members declare different datasets",
       "Give all members the same data.sets, and restart them one by one.",
-      "Members declare different sets.",
+      "The datasets in `data.sets` differ between members.",
       "Make `data.sets` the same on all members, including witnesses, and restart them one by"
           + " one."),
   DATA_PORT(
@@ -1024,8 +1047,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The dataset port cannot be opened",
       "Free that port, or change data.port. The daemon retries.",
-      "This member cannot listen on `data.port`, so no member can pull from it. The daemon"
-          + " retries.",
+      "This member cannot listen on `data.port`, so no member can fetch datasets from it. The"
+          + " daemon retries.",
       "Stop the process that uses the port, or configure another port and restart."),
   ADDRESS_LOOPBACK(
       Topic.HOST,
@@ -1045,7 +1068,8 @@ public enum WarningCatalogue {
       "Correct this host's name in /etc/hosts or cluster.members, then restart.",
       "This member cannot connect to a member on another host, because its own address is a"
           + " loopback address. The other hosts are not at fault.",
-      "Fix it as for `address-loopback`, then restart this daemon."),
+      "Use the network address in `cluster.members`, or correct `/etc/hosts`. Then restart this"
+          + " daemon."),
   ADDRESS_UNRESOLVED(
       Topic.HOST,
       Severity.NOTICE,
@@ -1059,11 +1083,11 @@ public enum WarningCatalogue {
       Topic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
-      "This host lacks its member's address",
-      "Check node and cluster.members, and this host's interfaces.",
-      "No interface has this member's address. The daemon exits with 75, or with `ip_nonlocal_bind`"
-          + " it runs and cannot be reached. Only the log at startup and `ssyncd --check` report"
-          + " this.",
+      "This member's address is not configured on this host",
+      "Check the settings node and cluster.members, and this host's interfaces.",
+      "No network interface has this member's address. The daemon exits with code 75. With"
+          + " `ip_nonlocal_bind`, it runs but is unreachable. Only the log at startup and `ssyncd"
+          + " --check` report this.",
       "Check that `node` names this host and that its interface is configured."),
   SECTION_NOT_ENABLED(
       Topic.HOST,
@@ -1079,7 +1103,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "IP forwarding is off",
-      "Switch on the sysctl that the message names.",
+      "Set the sysctl that the message names to 1, also in /etc/sysctl.d.",
       "An nftables farm translates destination addresses, but the kernel does not forward that"
           + " address family. Only the log at startup and `ssyncd --check` report this.",
       "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning for"
@@ -1097,27 +1121,28 @@ public enum WarningCatalogue {
       Topic.HOST,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "The log's disk is almost full",
+      "The disk of the Raft log is almost full",
       "Free space on the disk of the data directory.",
-      "The log's disk has less than twice `cluster.min-free` left. Below `cluster.min-free`, the"
-          + " node hands over leadership and stops.",
+      "The disk of the Raft log has less than twice `cluster.min-free` of free space. Below"
+          + " `cluster.min-free`, the member hands over leadership and stops replicating.",
       "Free space. The message names the directory and the amounts."),
   DISK_FULL(
       Topic.HOST,
       Severity.CRITICAL,
       Privacy.PUBLIC,
-      "The log's disk is full",
-      "Free space on the disk of the data directory. The node then starts.",
-      "The node has stopped or cannot start, because the log's disk has less than"
-          + " `cluster.min-free` left. The daemon waits, and `status` and `health` exit with 2.",
-      "Free the amount that the message names. The node then starts automatically."),
+      "The disk of the Raft log is full",
+      "Free space on the data directory's disk. The member then resumes.",
+      "The member has stopped replicating or cannot start, because the disk of the Raft log has"
+          + " less than `cluster.min-free` of free space. The daemon waits, and `status` and"
+          + " `health` exit with code 2.",
+      "Free the amount that the message names. The member then starts automatically."),
   DATA_DIRECTORY_GONE(
       Topic.HOST,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The data directory was removed or replaced",
       "Restart this daemon while the other members are in sync.",
-      "The data directory of a running node was removed or replaced.",
+      "The data directory of a running member was removed or replaced.",
       "Restart the daemon while a majority of the other members is in sync. It then copies their"
           + " state."),
   CONTROL_OPEN(
@@ -1133,7 +1158,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The permissions of the TLS key are too wide",
-      "Run chmod 600 on the key of cluster.tls.",
+      "Run chmod 600 on the private key file of cluster.tls.",
       "Every user on this host can read the private key of `cluster.tls`.",
       "Run `chmod 600` on the key."),
   OTHERS_CAN_CHANGE(
@@ -1141,7 +1166,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "The permissions of a trusted file are too wide",
-      "Run the command in the message. The daemon works meanwhile.",
+      "Run the command in the message. The daemon keeps running meanwhile.",
       "Users or groups other than root and the daemon's own can change a file that the daemon runs"
           + " or trusts, or a directory above it. This covers hooks, `poundctl`, `conntrack`,"
           + " configurations, certificates, the track file and the FIFO. The daemon still works,"
@@ -1169,25 +1194,25 @@ public enum WarningCatalogue {
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "The old master is not reachable",
-      "Check that the old master runs. The daemon retries.",
-      "A running `ssyncdctl import` cannot reach the old master. It retries every 5 s, and requests"
-          + " all records again after it reconnects.",
-      "Check that the old master is running. The message gives the last error."),
+      "The legacy master is unreachable",
+      "Check that the legacy master runs. The daemon retries.",
+      "A running `ssyncdctl import` cannot reach the legacy master. It retries every 5 s, and"
+          + " requests all records again after it reconnects.",
+      "Check that the legacy master is running. The message gives the last error."),
   OLD_BACKUPS(
       Topic.OLD_PAIR,
       Severity.NOTICE,
       Privacy.PRIVATE,
-      "Old backups receive sessions in plain text",
-      "Keep them on a private network; remove legacy after the migration.",
-      "Old backups (`legacy`) receive all sessions, including their keys, in plain text. Only the"
-          + " log at startup and `ssyncd --check` report this.",
+      "Legacy backups receive sessions in plain text",
+      "Use a private network. Remove the legacy section after the migration.",
+      "Legacy backups (`legacy`) receive all sessions, including their keys, in plain text. Only"
+          + " the log at startup and `ssyncd --check` report this.",
       "Keep them on a private network, and remove `legacy` after the migration."),
   OLD_BACKUPS_NOT_SERVED(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "The port for old backups cannot be opened",
+      "The port for legacy backups cannot be opened",
       "Check legacy.listen. The daemon retries.",
       "The port in `legacy.listen` cannot be opened. The daemon retries.",
       "Fix the cause that the message names."),
@@ -1195,40 +1220,40 @@ public enum WarningCatalogue {
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Sessions with large ids are not sent to old backups",
-      "There is no remedy: the old protocol has one byte for an id.",
-      "Sessions with an id above 255 are not sent to old backups, where the id would denote another"
-          + " service or backend.",
-      "There is no remedy, because the old protocol has one byte for an id. Old backups cannot take"
-          + " these sessions over."),
+      "Sessions with large ids are not sent to legacy backups",
+      "There is no fix: the legacy protocol limits ids to 255.",
+      "Sessions whose service or backend id is above 255 are not sent to legacy backups, which"
+          + " would map the id to another service or backend.",
+      "There is no remedy, because the legacy protocol has one byte for an id. Legacy backups"
+          + " cannot take these sessions over."),
   OLD_BACKUP_PLACES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Sessions of unknown backends are not sent to old backups",
+      "Sessions of unknown backends are not sent to legacy backups",
       "Give this host the same pound.cfg as the other members.",
-      "Sessions of services or backends that the leader's `pound.cfg` lacks are not sent to old"
+      "Sessions of services or backends that the leader's `pound.cfg` lacks are not sent to legacy"
           + " backups, which identify them by their position in that file.",
-      "Make the members' files the same, and restart that Pound. Otherwise the warning ends when"
+      "Make the members' files the same, and restart that Pound. Otherwise the warning clears when"
           + " these sessions expire."),
   OLD_BACKUP_SERVICES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "An old backup keeps only one service of a listener",
-      "Do not move the VIP back to that backup for long.",
-      "A listener with several services was sent to an old backup, which keeps only one of them.",
-      "There is no remedy for this defect of the old daemon. Do not move the VIP back to it for"
-          + " long."),
+      "A legacy backup keeps only one service of a listener",
+      "Avoid moving the VIP to that legacy backup, which lacks sessions.",
+      "A listener with several services was sent to a legacy backup, which keeps the sessions of"
+          + " only one service.",
+      "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to that backup."),
   LEGACY_SOCKET(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The legacy control socket cannot be created",
-      "Stop the old daemon, and check control.legacy-socket.",
+      "Stop the C++ ssyncd, and check control.legacy-socket.",
       "`control.legacy-socket` cannot be created, because its path is in use or any user may"
           + " replace files in its directory. The daemon retries.",
-      "Stop the old daemon. The message names what is in the way.");
+      "Stop the C++ ssyncd, or fix the cause that the message names.");
 
   private static final String PLUG_IN_ADVICE =
       "See the manual of the plug-in or release that reports this warning.";

@@ -13,8 +13,8 @@ public enum WarningField {
           + " reports it."),
   SUBJECT(
       "subject",
-      "What is affected: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
-          + " `maintenance`, `cluster`, or a plug-in's kind."),
+      "The affected part: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
+          + " `maintenance`, `cluster`, or a plug-in's record kind."),
   STATE("state", "`catching-up` or `not-ready`."),
   IMPACT("impact", "The cost of a failover: `delay`, `state-lost`, `not-replicated` or `outage`."),
   PID("pid", "The process that holds Pound's session socket."),

@@ -22,11 +22,11 @@ public final class WarningsPage {
       effects and other warnings with the same advice, and the line with `->` gives that advice. Scripts should read `code`,
       `severity` and `fields` from [`-o json`](json.md), because the wording of a message can change in any release.
 
-      | severity | exit code of `status` and `health` |
+      | Severity | Exit code of `status` and `health` |
       |---|---|
       | notice | Not affected. |
       | degraded | 1, or 2 without a quorum. |
-      | critical | The same. The member replicates nothing, and the status page shows the warning in red. |
+      | critical | As for degraded. The member replicates nothing, and the status page shows the warning in red. |
 
       The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public below. A private
       message could identify a client or a security weakness, so the page shows a fixed title, the member and the subject
@@ -36,7 +36,7 @@ public final class WarningsPage {
 
       All values are strings, and any field can be absent.
 
-      | field | warnings | value |
+      | Field | Warnings | Value |
       |---|---|---|
       """;
 
@@ -62,7 +62,7 @@ public final class WarningsPage {
     for (Topic topic : Topic.values()) {
       page.append("\n## ")
           .append(topic.heading())
-          .append("\n\n| code | severity, privacy | meaning | what to do |\n|---|---|---|---|\n");
+          .append("\n\n| Code | Severity, privacy | Meaning | Action |\n|---|---|---|---|\n");
       for (WarningCatalogue entry : WarningCatalogue.values()) {
         if (entry.topic() == topic) {
           String privacy = entry.privacy().name().toLowerCase(Locale.ROOT);
