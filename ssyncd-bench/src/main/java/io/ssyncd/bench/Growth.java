@@ -134,7 +134,7 @@ final class Growth {
   }
 
   private static long purges(Member leader) {
-    return leader.output().lines().filter(line -> line.contains("ended by entry")).count();
+    return leader.output().lines().filter(line -> line.contains("The purge is complete")).count();
   }
 
   private static double start(Cluster cluster, Member member) {

@@ -327,7 +327,7 @@ class LayoutsTest {
     assertThat(text(status, Exit.OK))
         .endsWith(
             "! two-nodes: two voters\n"
-                + "  -> Add a third host: ssyncdctl member add NAME HOST:PORT --witness\n");
+                + "  -> Add a witness: ssyncdctl member add NAME HOST:PORT --witness\n");
   }
 
   @Test

@@ -39,9 +39,9 @@ class WarningsTextTest {
               + nft-map-missing: no set backends
               + not-ready: lb1 is not ready
               + sink-partial: 100 were refused
-              -> Load the farm's rules, and check nft.maps.
+              -> Load the rules with nft -f FILE. Compare nft list maps with nft.maps.
             ! not-ready: lb2 is not ready
-              -> There, load the nftables rules; check IP forwarding and nft.enabled.
+              -> On that member, load the nftables rules; check ip_forward and nft.enabled.
             """);
   }
 
@@ -59,7 +59,7 @@ class WarningsTextTest {
               + lag: lb3
               -> Check that host's disk and load.
             ! sink-failed: x
-              -> Check that the proxy or the rules are up. The write is retried.
+              -> Check that Pound runs or the rules are loaded. The write is retried.
             """);
   }
 

@@ -51,13 +51,13 @@ class TrustedFilesTest {
     mode(0777, pound);
     assertThat(warnings())
         .containsExactly(
-            "others-can-change http.farms.f1.config: everybody can write to "
+            "others-can-change http.farms.f1.config: every user can write to "
                 + pound
-                + ": chmod o-w "
+                + "; to fix this: chmod o-w "
                 + pound,
             "others-can-change promotion.notify-fifo, the directory of promotion.notify-fifo, the"
-                + " directory of promotion.track-file: everybody can write to "
+                + " directory of promotion.track-file: every user can write to "
                 + run
-                + ": use a directory of root's own");
+                + "; to fix this: use a directory that only root can write to");
   }
 }

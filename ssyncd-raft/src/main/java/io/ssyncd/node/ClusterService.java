@@ -52,7 +52,11 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    */
   default Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();
-    lacks().forEach(subject -> subjects.put(subject, Readiness.unavailable("it cannot go live")));
+    lacks()
+        .forEach(
+            subject ->
+                subjects.put(
+                    subject, Readiness.unavailable("the member cannot activate its copy")));
     return subjects;
   }
 

@@ -23,7 +23,7 @@ public final class Fields implements Comparable<Fields> {
   /** Each name with its value behind it; an array of them is not to be changed any more. */
   public static Fields of(@Nullable Object... namesAndValues) {
     if (namesAndValues.length % 2 != 0) {
-      throw new IllegalArgumentException("a name without a value");
+      throw new IllegalArgumentException("fields must be given as pairs of name and value");
     }
     return new Fields(namesAndValues);
   }

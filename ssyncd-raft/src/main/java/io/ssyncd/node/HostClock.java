@@ -90,9 +90,9 @@ public final class HostClock {
         recordForwardStep(steady, jump);
       }
       log.warn(
-          "this host's clock was set {} ms {}: times of sessions are off by that",
+          "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
           Math.abs(jump),
-          jump > 0 ? "forward" : "back");
+          jump > 0 ? "forward" : "backward");
       updateError();
     }
     return wall;

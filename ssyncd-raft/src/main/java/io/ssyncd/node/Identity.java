@@ -35,13 +35,15 @@ public record Identity(String cluster, String member) {
     Path file = directory.resolve("identity");
     try {
       if (Files.size(file) > MAX_BYTES) {
-        throw new LogRefusedException(file + " is none of ours: it is too long");
+        throw new LogRefusedException(
+            file + " is not a valid ssyncd identity file, because it is too long.");
       }
       List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
       if (lines.size() != 2
           || !lines.get(0).startsWith(CLUSTER)
           || !lines.get(1).startsWith(MEMBER)) {
-        throw new LogRefusedException(file + " is none of ours: it says " + lines);
+        throw new LogRefusedException(
+            file + " is not a valid ssyncd identity file. It contains: " + lines);
       }
       return Optional.of(
           new Identity(

@@ -120,7 +120,8 @@ public record NodeConfig(
       exceptions = Map.copyOf(exceptions);
       pauses = Map.copyOf(pauses);
       if (cpuPercent < 1 || cpuPercent > 100) {
-        throw new IllegalArgumentException("1 to 100 percent of a core, not " + cpuPercent);
+        throw new IllegalArgumentException(
+            "the CPU limit must be 1 to 100 percent of a core, but is " + cpuPercent);
       }
     }
 

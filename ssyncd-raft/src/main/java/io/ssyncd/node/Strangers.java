@@ -79,14 +79,15 @@ public final class Strangers {
     boolean everybody = (writers & EVERYBODY_WRITES) != 0;
     String text = null;
     if (everybody) {
-      String cure = sticky ? "use a directory of root's own" : cure("o-w", at);
-      text = "everybody can write to " + at + ": " + cure;
+      String cure = sticky ? "use a directory that only root can write to" : cure("o-w", at);
+      text = "every user can write to " + at + "; to fix this: " + cure;
     } else if (!known.contains(of(at, "uid"))) {
       String cure = (mode & KIND) == LINK ? "rm " : "chown root ";
       text =
-          "user " + of(at, "owner") + " owns " + at + ": " + cure + at + ", or use another place";
+          "user " + of(at, "owner") + " owns " + at + "; choose another path, or run: " + cure + at;
     } else if ((writers & GROUP_WRITES) != 0 && hasStrangers(of(at, "gid").toString())) {
-      text = "group " + of(at, "group") + " can write to " + at + ": " + cure("g-w", at);
+      text =
+          "group " + of(at, "group") + " can write to " + at + "; to fix this: " + cure("g-w", at);
     }
     return Optional.ofNullable(text).map(said -> new Way(at, everybody, said));
   }
@@ -132,7 +133,7 @@ public final class Strangers {
   public static Optional<String> link(Path file) throws IOException {
     return !Files.isSymbolicLink(file) || new Strangers().known.contains(of(file, "uid"))
         ? Optional.empty()
-        : Optional.of("a link of user " + of(file, "owner") + ", which is not followed");
+        : Optional.of("a symbolic link owned by the untrusted user " + of(file, "owner"));
   }
 
   private static Object of(Path file, String attribute) throws IOException {

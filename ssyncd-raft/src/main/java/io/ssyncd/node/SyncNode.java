@@ -121,7 +121,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public void start() throws LogRefusedException {
     if (!started.compareAndSet(false, true)) {
-      throw new IllegalStateException("a node is started once");
+      throw new IllegalStateException("This SyncNode has already been started.");
     }
     DataDirectory directory =
         DataDirectory.open(
@@ -275,7 +275,7 @@ public final class SyncNode implements AutoCloseable {
     if (!config.witness() && !now.clears.isReady()) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
-              "this node has not caught up with the cluster since its start"));
+              "This member has not caught up with the cluster since it started. Retry shortly."));
     }
     return execute(new Entry.Operation.Clear(kind, scope)).thenCompose(done -> now.clears.latest());
   }
@@ -485,10 +485,11 @@ public final class SyncNode implements AutoCloseable {
   public void takeOutOfService(boolean out) throws IOException {
     NodeParts now = running();
     if (config.witness()) {
-      throw new IllegalArgumentException("a witness serves nobody, and is never out of service");
+      throw new IllegalArgumentException(
+          "A witness serves no clients, so it has no maintenance mode.");
     }
     now.outOfService.set(out);
-    log.info("{} is {}", config.name(), out ? "out of service" : "in service");
+    log.info("{} is {} maintenance mode.", config.name(), out ? "now in" : "not in");
     now.ticks.serviceChanged();
   }
 
@@ -527,13 +528,13 @@ public final class SyncNode implements AutoCloseable {
     end.handOverVip();
     raft.close();
     end.end();
-    log.info("{} is closed", config.name());
+    log.info("Member {} has stopped.", config.name());
   }
 
   private NodeParts running() {
     NodeParts now = parts;
     if (now == null) {
-      throw new IllegalStateException("the node was not started");
+      throw new IllegalStateException("This SyncNode has not been started.");
     }
     return now;
   }
@@ -563,7 +564,7 @@ public final class SyncNode implements AutoCloseable {
 
     @Override
     public void leaderChanged(@Nullable String leader, long term) {
-      log.info("leader of term {}: {}", term, leader == null ? "unknown" : leader);
+      log.debug("The leader of term {} is {}.", term, leader == null ? "unknown" : leader);
     }
 
     @Override

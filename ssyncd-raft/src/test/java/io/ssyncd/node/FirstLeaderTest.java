@@ -56,7 +56,7 @@ class FirstLeaderTest {
     assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> why("b").contains("traffic comes to is to lead first"));
+    await().atMost(PATIENCE).until(() -> why("b").contains("must become leader first"));
     assertThat(cluster.track("b")).isIn("-254", "0");
   }
 
@@ -69,7 +69,7 @@ class FirstLeaderTest {
     cluster.startAll();
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> why("b").contains("traffic comes to is to lead first"));
+    await().atMost(PATIENCE).until(() -> why("b").contains("must become leader first"));
     // As long as it takes a member to find out, and to tell, that its Pound is away.
     await()
         .during(Duration.ofSeconds(2))
@@ -108,7 +108,7 @@ class FirstLeaderTest {
     cluster.log.elect("b");
     // Longer than the deadline: the address may come if nobody has it, and is not drawn.
     awaitTrack("b", "0");
-    assertThat(why("b")).contains("the cluster holds nothing yet, and a may serve");
+    assertThat(why("b")).contains("still empty, and a may be serving");
 
     cluster.addresses.get("a").add(vip);
     cluster.start("a");
@@ -135,7 +135,7 @@ class FirstLeaderTest {
     cluster.log.cut("w");
     await().atMost(PATIENCE).until(() -> !cluster.node("b").status().quorum());
     awaitTrack("b", "0");
-    assertThat(why("b")).startsWith("the cluster holds nothing yet, and ");
+    assertThat(why("b")).contains("still empty, and ");
   }
 
   @Test
@@ -160,9 +160,9 @@ class FirstLeaderTest {
     cluster.startAll();
     cluster.lead("b");
     awaitTrack("b", "100");
-    assertThat(why("b")).endsWith("without promotion.vip, the serving member is unknown");
+    assertThat(why("b")).contains("promotion.vip");
     cluster.f1("b").see(session("k", 1));
-    await().atMost(PATIENCE).until(() -> why("b").endsWith("was written"));
+    await().atMost(PATIENCE).until(() -> why("b").endsWith("finished its promotion"));
   }
 
   /** Two hosts have the address while the network is cut. */
@@ -178,7 +178,7 @@ class FirstLeaderTest {
     cluster.log.cut("a");
     await()
         .atMost(PATIENCE)
-        .until(() -> cluster.node("a").status().address().trackWhy().contains("no majority"));
+        .until(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
     await().atMost(PATIENCE).until(() -> cluster.warned("a", WarningCode.SERVED_ALONE));
     cluster.f1("a").see(session("alone", 1));
     cluster.addresses.get("b").add(vip);

@@ -228,7 +228,7 @@ class FollowerWritesTest {
     gate.countDown();
     await().atMost(PATIENCE).until(() -> cluster.f1("b").count("fenced") == 1);
     WriteOrder order = cluster.f1("b").orders.get(0);
-    assertThat(order.fence().why()).as("the reason").contains("clients").doesNotContain("leader");
+    assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
   }
 
   @Test
@@ -243,7 +243,7 @@ class FollowerWritesTest {
     recent("b").see(entry("T", 2, 6));
     awaitHeld("a", Feed.RECENT, 2); // a kernel's table is kept current at once
     await().atMost(PATIENCE).until(() -> followed("a", F1).paused() != null);
-    assertThat(followed("a", F1).paused()).contains("led");
+    assertThat(followed("a", F1).paused()).contains("was the leader");
     assertThat(cluster.f1("a").count("write")).isEqualTo(writes);
     awaitHeld("c", F1, 2);
     assertThat(cluster.warned("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
@@ -290,7 +290,7 @@ class FollowerWritesTest {
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
     await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.NOT_KEPT_CURRENT));
-    assertThat(followed("b", F1).paused()).contains("address");
+    assertThat(followed("b", F1).paused()).contains("VIP");
     assertThat(followed("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
 

@@ -94,7 +94,7 @@ class OperatorTest {
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
     assertThat(refused.result().word()).isEqualTo("refused");
-    assertThat(refused.errors().get(0)).startsWith("http f1: refused, for this node leads");
+    assertThat(refused.errors().get(0)).startsWith("http f1: the write was refused");
     WriteReport partly = write("a", EnumSet.allOf(Kind.class), null);
     assertThat(partly.result()).isEqualTo(Result.PARTIAL);
     assertThat(partly.errors()).hasSize(1);
@@ -135,7 +135,7 @@ class OperatorTest {
     cluster.log.cut("b");
     WriteReport report = write("b", Set.of(Kind.HTTP), null);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
-    assertThat(report.errors().get(0)).contains("no barrier");
+    assertThat(report.errors().get(0)).contains("could not confirm");
     assertThat(cluster.f1("b").process).isEmpty();
     WriteReport known = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
     assertThat(known.result()).isEqualTo(Result.OK);
@@ -164,7 +164,8 @@ class OperatorTest {
     // Which it would not say any more if its sinks held what it knows.
     await()
         .atMost(PATIENCE)
-        .until(() -> cluster.node("b").status().address().trackWhy().contains("no majority for"));
+        .until(
+            () -> cluster.node("b").status().address().trackWhy().contains("promotion.deadline"));
     write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("50"));
   }
@@ -179,7 +180,7 @@ class OperatorTest {
     WriteReport report = write("a", all);
 
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
-    assertThat(report.errors()).singleElement().asString().contains("knows of nothing");
+    assertThat(report.errors()).singleElement().asString().contains("has no snapshot");
     assertThat(cluster.f1("a").events).doesNotContain("write");
     assertThat(cluster.track("a")).isEqualTo("0");
   }
@@ -217,7 +218,7 @@ class OperatorTest {
     WriteReport report = written.get(20, TimeUnit.SECONDS);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors()).singleElement().asString().contains("http f1: stopped after 1");
-    assertThat(report.notes()).singleElement().asString().contains("opened meanwhile");
+    assertThat(report.notes()).singleElement().asString().contains("new leader epoch");
     assertThat(cluster.f1("a").process).hasSize(1);
     assertThat(cluster.node("a").status().feeds().get(0).sink().lastError()).contains("after 1");
     assertThat(cluster.f1("b").process).hasSize(2);

@@ -20,7 +20,7 @@ class OutOfServiceTest extends PromotionFixture {
         .until(
             () ->
                 cluster.nodes.keySet().stream()
-                    .allMatch(each -> says(each, name + " is out of service")));
+                    .allMatch(each -> says(each, name + " is in maintenance mode")));
   }
 
   private boolean says(String name, String text) {
@@ -41,7 +41,7 @@ class OutOfServiceTest extends PromotionFixture {
     takeOut("a");
     awaitServedByAnotherThan("a");
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
-    assertThat(cluster.node("a").status().address().trackWhy()).contains("out of service");
+    assertThat(cluster.node("a").status().address().trackWhy()).contains("maintenance");
 
     cluster.log.elect("a");
     awaitServedByAnotherThan("a");
@@ -80,15 +80,13 @@ class OutOfServiceTest extends PromotionFixture {
     takeOut("a");
     takeOut("c");
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> says("b", "nobody serves"));
-    await()
-        .atMost(PATIENCE)
-        .until(() -> says("a", "b is out of service for maintenance: it leads"));
+    await().atMost(PATIENCE).until(() -> says("b", "No member serves"));
+    await().atMost(PATIENCE).until(() -> says("a", "b is in maintenance mode. It is the leader"));
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.ELECTED);
 
     cluster.node("b").takeOutOfService(false);
     cluster.awaitState("b", NodeState.INGESTING);
     await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    await().atMost(PATIENCE).until(() -> !says("a", "b is out of service"));
+    await().atMost(PATIENCE).until(() -> !says("a", "b is in maintenance mode"));
   }
 }

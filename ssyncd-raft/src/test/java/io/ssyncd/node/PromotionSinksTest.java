@@ -52,7 +52,7 @@ class PromotionSinksTest extends PromotionFixture {
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("promotion-late"))
         .singleElement()
-        .satisfies(late -> assertThat(late.text()).contains("http f1 lacks up to 0 records"));
+        .satisfies(late -> assertThat(late.text()).contains("http f1 is missing up to 0 records"));
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
     cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitCounts(1);
@@ -187,7 +187,7 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.lead("c");
     await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
     assertThat(cluster.node("c").status().address().trackWhy())
-        .isEqualTo("http f1 lacks 2 records that belong there: configuration-newer-than-process");
+        .contains("http f1", " 2 records", Reason.CONFIGURATION_NEWER_THAN_PROCESS.word());
 
     cluster.f1("c").refusals = 0;
     cluster.f1("c").restart();

@@ -120,7 +120,7 @@ class QuorumLossRecoveryTest {
     await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
     awaitTrack("b", "50");
     assertThat(cluster.f1("b").count("write")).isEqualTo(1);
-    assertThat(cluster.node("b").status().address().trackWhy()).contains("no majority");
+    assertThat(cluster.node("b").status().address().trackWhy()).contains("no quorum");
   }
 
   @Test

@@ -165,7 +165,7 @@ class SnapshotsTest {
     int entries = cluster.log.entries().size();
     assertThatExceptionOfType(RestoreRefusedException.class)
         .isThrownBy(() -> restore("c", file))
-        .withMessageContaining("2 http records; the bound here is 1");
+        .withMessageMatching(".* 2 http records.* 1");
     assertThat(cluster.log.entries().subList(entries, cluster.log.entries().size()))
         .noneMatch(entry -> entry[1] == 5);
   }

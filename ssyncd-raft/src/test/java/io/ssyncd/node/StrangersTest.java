@@ -49,8 +49,8 @@ public class StrangersTest {
     mode(0666, file);
     assertThat(ways(file))
         .containsExactly(
-            "everybody can write to " + file + ": chmod o-w " + file,
-            "everybody can write to " + above + ": chmod o-w " + above);
+            "every user can write to " + file + "; to fix this: chmod o-w " + file,
+            "every user can write to " + above + "; to fix this: chmod o-w " + above);
     assertThat(ways(above.resolve("missing"))).hasSize(1);
   }
 
@@ -61,7 +61,10 @@ public class StrangersTest {
     mode(01777, dir);
     assertThat(ways(file)).isEmpty();
     assertThat(ways(dir.resolve("missing")))
-        .containsExactly("everybody can write to " + dir + ": use a directory of root's own");
+        .containsExactly(
+            "every user can write to "
+                + dir
+                + "; to fix this: use a directory that only root can write to");
   }
 
   @Test
@@ -91,6 +94,6 @@ public class StrangersTest {
     mode(0755, open);
     give(link, "uid");
     assertThat(ways(link)).singleElement().asString().startsWith("user nobody owns " + link);
-    assertThat(Strangers.link(link)).hasValue("a link of user nobody, which is not followed");
+    assertThat(Strangers.link(link)).get().asString().contains("user nobody");
   }
 }

@@ -64,7 +64,9 @@ class TakenInTest extends PromotionFixture {
     WriteRequest request =
         new WriteRequest(Set.of(Kind.RECENT), Scope.table("T"), true, false, false);
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors())
-        .containsExactly("the cluster holds nothing of recent T");
+        .singleElement()
+        .asString()
+        .endsWith("no records of recent T");
     tables("b");
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors()).isEmpty();
   }

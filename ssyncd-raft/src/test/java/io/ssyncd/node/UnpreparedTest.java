@@ -71,10 +71,7 @@ class UnpreparedTest {
         .filteredOn(warning -> warning.code().equals("member-unprepared"))
         .singleElement()
         .satisfies(
-            warning ->
-                assertThat(warning.text())
-                    .startsWith("b would refuse sessions of f1")
-                    .contains("its own status says why"));
+            warning -> assertThat(warning.text()).contains("failover to b,", "sessions of f1"));
     cluster.f1("b").unprepared = null;
     await().atMost(PATIENCE).until(() -> cluster.node("a").status().warnings().isEmpty());
   }
@@ -98,7 +95,7 @@ class UnpreparedTest {
     await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_PARTIAL));
     await()
         .atMost(PATIENCE)
-        .until(() -> trackWhy("b").startsWith("another member is to lead; http f1: "));
+        .until(() -> trackWhy("b").contains("move to another member; http f1: "));
     assertThat(cluster.track("b")).isEqualTo("-254");
 
     cluster.log.refuseTransfers(false);

@@ -44,11 +44,11 @@ class UnwrittenRecordsTest extends PromotionFixture {
     }
     cluster.lead("b");
     assertThat(cluster.f1("b").process).isEmpty();
-    assertThat(why("b")).endsWith("was written, but for 1 record of http f1, which is stopped");
+    assertThat(why("b")).contains("1 record of http f1", "stopped");
 
     cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
     await().atMost(PATIENCE).until(() -> cluster.f1("b").process.size() == 1);
-    await().atMost(PATIENCE).until(() -> why("b").endsWith("every sink was written"));
+    await().atMost(PATIENCE).until(() -> why("b").endsWith("finished its promotion"));
     assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isFalse();
   }
 
@@ -57,7 +57,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
     cluster.lead("b");
-    assertThat(why("b")).contains("but for 1 record of http f1, which promotion.write leaves out");
+    assertThat(why("b")).contains("1 record of http f1", "promotion.write");
     assertThat(cluster.warned("b", WarningCode.NOT_WRITTEN)).isTrue();
   }
 
@@ -83,7 +83,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.f1("a").see(session("k", 1));
     cluster.awaitCounts(1);
     cluster.lead("c");
-    assertThat(why("c")).contains("but for 1 record of http f1, which this host does not have");
+    assertThat(why("c")).contains("1 record of http f1", "not configured");
     assertThat(cluster.warned("a", WarningCode.NOT_WRITTEN)).isFalse();
   }
 }

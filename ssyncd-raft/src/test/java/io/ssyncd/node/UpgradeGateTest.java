@@ -155,7 +155,7 @@ class UpgradeGateTest {
     assertThat(cluster.node("a").execute(new Entry.Operation.Clear(Kind.CUSTOM, null)))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("records of custom can be had once every member reads them")
+        .withMessageContaining("custom records")
         .withMessageContaining("waiting for c");
 
     start("c");

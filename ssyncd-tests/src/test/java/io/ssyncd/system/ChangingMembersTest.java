@@ -88,7 +88,7 @@ class ChangingMembersTest {
       }
       assertThat(fourth.warns("not-a-member")).isFalse();
       assertThat(warning(asked, "members-differ").orElseThrow().path("text").asText())
-          .contains("lb4 at " + fourth.address() + " is a member and not named there");
+          .contains("lb4 at " + fourth.address() + " is missing");
       assertThat(warning(fourth, "members-differ").orElseThrow().path("text").asText())
           .contains("lb1")
           .contains("lb3");

@@ -158,7 +158,7 @@ class ContractTest {
     Command.Result refused = leader.ctl("-o", "json", "write", "http");
 
     assertThat(refused.exit()).isEqualTo(75);
-    assertThat(refused.out()).contains("force writes all the same");
+    assertThat(refused.out()).contains("--force");
     assertThat(JSON.readTree(refused.out()).path("result").asText()).isEqualTo("refused");
     Command.Result text = leader.ctl("write", "http");
     assertThat(text.exit()).isEqualTo(75);

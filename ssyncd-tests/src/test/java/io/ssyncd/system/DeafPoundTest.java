@@ -61,7 +61,7 @@ class DeafPoundTest {
         .doesNotContain("Run kill -9");
     deaf.ctl("switch", "master", "--force").ok();
     cluster.awaitThat(
-        "leadership is handed on", () -> deaf.output().contains("handing leadership to"));
+        "leadership is handed on", () -> deaf.output().contains("Handing leadership over to"));
     Member heir = cluster.awaitLeader();
     assertThat(heir).isNotSameAs(deaf);
     heir.pound("f1").traffic("after-", 10);

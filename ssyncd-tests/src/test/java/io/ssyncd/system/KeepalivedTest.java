@@ -202,7 +202,11 @@ class KeepalivedTest {
 
   /** How often a member asked for leadership, by its log. */
   private static long asked(Member member) {
-    return member.output().lines().filter(line -> line.contains("asking for leadership")).count();
+    return member
+        .output()
+        .lines()
+        .filter(line -> line.contains("Requesting leadership because"))
+        .count();
   }
 
   /** By the priorities, as an operator does it. */

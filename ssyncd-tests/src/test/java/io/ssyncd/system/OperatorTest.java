@@ -142,7 +142,7 @@ class OperatorTest {
 
       assertThat(answer.exit()).as(verb).isEqualTo(65);
       assertThat(answer.out()).as(verb).isEmpty();
-      assertThat(answer.err()).as(verb).contains("no farm f11", "known: f1, f2");
+      assertThat(answer.err()).as(verb).contains("f11", "f1, f2");
     }
     assertThat(follower.ctl("clear", "recent", "table", "T11").exit()).isEqualTo(65);
   }

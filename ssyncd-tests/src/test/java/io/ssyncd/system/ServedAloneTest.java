@@ -117,7 +117,7 @@ class ServedAloneTest {
     cluster.awaitThat("it says that it serves alone", () -> survivor.warns("served-alone"));
     assertThat(VipObserver.track(survivor)).isEqualTo(50);
     assertThat(survivor.status().orElseThrow().path("keepalived").path("trackWhy").asText())
-        .contains("no majority");
+        .contains("no quorum");
 
     survivor.pound("f1").kill();
     survivor.pound("f1").start();

@@ -151,7 +151,7 @@ class WriteTest {
 
     assertThat(text.exit()).isEqualTo(75);
     assertThat(text.out()).isEqualTo("error writing http session data\n");
-    assertThat(text.err()).contains("knows of nothing yet");
+    assertThat(text.err()).contains("has no snapshot");
     assertThat(report.path("result").asText()).isEqualTo("unavailable");
     assertThat(report.path("index").asLong()).isZero();
     assertThat(java.nio.file.Files.readString(alone.trackFile(), StandardCharsets.US_ASCII))

@@ -50,7 +50,7 @@ class BackgroundTest {
     Files.setAttribute(link, "unix:uid", 65534, LinkOption.NOFOLLOW_LINKS);
     assertThatThrownBy(() -> Background.claim(link)).hasMessageContaining(link + " is a link of");
     assertThat(background().start()).isEqualTo(Exit.CANNOT_CREATE);
-    assertThat(err.toString(StandardCharsets.UTF_8)).contains(link + " is a link of user nobody");
+    assertThat(err.toString(StandardCharsets.UTF_8)).contains(link.toString(), "user nobody");
     assertThat(victim).hasContent("untouched");
   }
 

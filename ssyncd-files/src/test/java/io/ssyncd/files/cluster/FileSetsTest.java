@@ -448,7 +448,7 @@ class FileSetsTest {
     assertThat(cluster.publish("a"))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("the same sections in its configuration; waiting for w");
+        .withMessageContaining("Waiting for: w");
     assertThat(cluster.nodes.node("a").status().awaited()).isEmpty();
 
     cluster.nodes.services = with;

@@ -47,6 +47,7 @@ final class Member {
   private final ScheduledExecutorService syncThread;
   private final ScheduledExecutorService listenerThread;
   private final Announcer announcer;
+  private final LeaderLog leaderLog;
   private final HeardTimes heard = new HeardTimes();
   private final AtomicBoolean ended = new AtomicBoolean();
   private final SpaceWatch space;
@@ -91,6 +92,7 @@ final class Member {
     syncThread = thread("ssyncd-sync-" + config.member());
     listenerThread = thread("ssyncd-events-" + config.member());
     announcer = new Announcer(listener, listenerThread);
+    leaderLog = new LeaderLog(config.member(), this::isInContact);
     applied = new AppliedIndex(lineThread);
     membership = new Membership(config);
     peers = new Peers(config, transport, peersThread);
@@ -233,7 +235,16 @@ final class Member {
   private void seen(View view) {
     lastView = view;
     line.leaderChanged();
+    leaderLog.update(view);
     announcer.announce(view);
+  }
+
+  /** Whether a leader was heard so recently that no pre-vote could have deposed it. */
+  private boolean isInContact(String leader) {
+    Duration window = LeaderStickiness.window(config.electionTimeout(), config.heartbeat());
+    return leader.equals(config.member())
+        ? heard.majorityWithin(embedding.voters(), leader, config.electionTimeout())
+        : heard.within(leader, window);
   }
 
   private void handOver() {

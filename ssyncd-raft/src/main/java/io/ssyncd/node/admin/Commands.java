@@ -48,7 +48,8 @@ public final class Commands {
     }
     if (!room.tryAcquire()) {
       return CompletableFuture.failedFuture(
-          new LogUnavailableException(MAX_UNDER_WAY + " commands are under way already"));
+          new LogUnavailableException(
+              MAX_UNDER_WAY + " commands are already in progress. Retry later."));
     }
     return proposer
         .propose(entry, most)
@@ -67,7 +68,7 @@ public final class Commands {
   private static void require(Committed committed) {
     Outcome outcome = committed.outcome();
     if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
-      throw new IllegalStateException("a command came out " + outcome);
+      throw new IllegalStateException("a command had the unexpected outcome " + outcome);
     }
   }
 
@@ -76,16 +77,21 @@ public final class Commands {
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= Feeds.MAX_FEEDS) {
       throw new IllegalArgumentException(
-          start.feed() + ": " + Feeds.MAX_FEEDS + " feeds are started already");
+          "Cannot start "
+              + start.feed()
+              + ": the limit of "
+              + Feeds.MAX_FEEDS
+              + " started farms and record kinds is reached.");
     }
     if (operation instanceof Entry.Operation.StopFeed stop
         && !table.stoppedFeeds().contains(stop.feed())
         && table.stoppedFeeds().size() >= MAX_STOPPED) {
       throw new IllegalArgumentException(
-          stop.feed()
-              + ": "
+          "Cannot stop "
+              + stop.feed()
+              + ": the limit of "
               + MAX_STOPPED
-              + " feeds are stopped already; start one that is needed");
+              + " stopped farms and record kinds is reached. Start one of them first.");
     }
   }
 }

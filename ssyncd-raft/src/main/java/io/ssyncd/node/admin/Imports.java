@@ -44,8 +44,12 @@ public final class Imports {
   private String whyNot() {
     String leader = raft.status().leader();
     if (member.equals(leader)) {
-      return member + " was elected and has not caught up yet: try again";
+      return member + " was just elected and has not caught up yet. Retry shortly.";
     }
-    return member + " does not lead: " + (leader == null ? "nobody does" : leader + " does");
+    return member
+        + " is not the leader. "
+        + (leader == null
+            ? "The cluster has no leader at the moment."
+            : "The leader is " + leader + ".");
   }
 }

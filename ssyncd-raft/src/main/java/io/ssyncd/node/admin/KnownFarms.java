@@ -78,9 +78,10 @@ public final class KnownFarms {
   private static UnknownFarmException unknown(Feed farm, Collection<Feed> known) {
     String names = known.stream().map(Feed::name).collect(Collectors.joining(", "));
     return new UnknownFarmException(
-        "no farm "
+        "Farm "
             + farm.name()
-            + " is configured here, was started, or has sessions; known: "
+            + " is unknown: it is not configured on this host, was never started, and has no"
+            + " sessions. Known farms: "
             + (names.isEmpty() ? "none" : names));
   }
 }

@@ -157,11 +157,10 @@ public final class LocalClears implements TableListener {
     }
     Throwable cause = Cause.of(error);
     String text =
-        "what was cleared or purged is still behind "
-            + local.feed()
-            + " on this host: "
+        local.feed()
+            + ": Cleared or purged records could not be removed from this host ("
             + Cause.text(cause)
-            + "; do so once more";
+            + "). Repeat the command.";
     failures.put(local.feed(), WarningCatalogue.CLEAR_FAILED.with(text));
     if (cause instanceof IOException) {
       log.warn(text);

@@ -49,7 +49,7 @@ public final class OperatorWrites {
   private final Freshness freshness;
   private final Supplier<@Nullable LeaderTerm> leaderTerms;
   private final Runnable lastKnownWritten;
-  private final TaskQueue tasks = new TaskQueue("the node", "ssyncd-operator");
+  private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
 
   /**
    * @param leaderTerms the term of this node; null while it does not lead
@@ -85,10 +85,10 @@ public final class OperatorWrites {
               if (error instanceof InterruptedException
                   || error instanceof RejectedExecutionException) {
                 boolean late = error instanceof InterruptedException;
-                draft.error(late ? "the node is being closed" : Cause.text(error));
+                draft.error(late ? "the daemon is shutting down" : Cause.text(error));
                 return CompletableFuture.completedFuture(draft.report(Result.UNAVAILABLE));
               }
-              log.error("a write failed with an unexpected error", error);
+              log.error("A write that an operator requested failed with an internal error.", error);
               return CompletableFuture.failedFuture(error);
             });
   }
@@ -109,7 +109,7 @@ public final class OperatorWrites {
     }
     Scope scope = draft.request().scope();
     if (scope != null && !scope.kind().isProxy() && !isHeld(scope, targets)) {
-      draft.error("the cluster holds nothing of " + scope);
+      draft.error("the replicated state has no records of " + scope);
       return draft.report(Result.REFUSED);
     }
     draft.begin();
@@ -164,11 +164,11 @@ public final class OperatorWrites {
     WriteRequest request = draft.request();
     Scope scope = request.scope();
     if (config.witness()) {
-      draft.error(config.name() + " is a witness: it has nothing to write into");
+      draft.error(config.name() + " is a witness and has no Pound or kernel tables to write to");
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
-      draft.error(scope.kind(), scope + " is not of the kinds that are to be written");
+      draft.error(scope.kind(), scope + " does not belong to the requested record kinds");
       return List.of();
     }
     List<Kind> order = config.promotion().write();
@@ -181,8 +181,8 @@ public final class OperatorWrites {
     if (targets.isEmpty()) {
       draft.error(
           scope != null
-              ? scope + " is not started on this node"
-              : "nothing of the wanted kinds is started on this node");
+              ? "replication of " + scope + " is not started on this member"
+              : "none of the requested record kinds is started on this member");
     }
     return targets;
   }
@@ -197,7 +197,7 @@ public final class OperatorWrites {
       proposer.catchUp();
       return true;
     } catch (LogUnavailableException e) {
-      draft.error(e.getMessage() + "; --last-known writes what this node holds");
+      draft.error(e.getMessage() + " (use --last-known to write from the local replica)");
       return false;
     }
   }

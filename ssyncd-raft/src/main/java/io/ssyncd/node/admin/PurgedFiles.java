@@ -47,11 +47,13 @@ public final class PurgedFiles implements TableListener {
   private void taken(long index, @Nullable Throwable error) {
     if (error == null) {
       done.accumulateAndGet(index, Math::max);
-      log.info("the files of the log hold nothing any more of what was purged up to {}", index);
+      log.info(
+          "The Raft log segments no longer contain the records that were purged up to entry {}.",
+          index);
     } else {
       log.warn(
-          "no snapshot after the purge that ended at {}: the log's files may hold what was purged"
-              + " until the next one: {}",
+          "The snapshot after the purge at entry {} failed. The Raft log segments may contain"
+              + " purged records until the next snapshot. Cause: {}",
           index,
           Cause.text(Cause.of(error)));
     }

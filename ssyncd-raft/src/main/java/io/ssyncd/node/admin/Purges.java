@@ -78,13 +78,13 @@ public final class Purges {
   public PurgeReport purge(Predicate<SessionRecord> which, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
     if (!busy.compareAndSet(false, true)) {
-      throw new LogUnavailableException("another purge is under way on this node");
+      throw new LogUnavailableException("Another purge is in progress on this member.");
     }
     try {
       if (table.restoring().isPresent()) {
         throw new LogUnavailableException(
-            "a restore is under way or was broken off, and holds records of its own: end it, or"
-                + " ssyncdctl snapshot abandon");
+            "Cannot purge while a snapshot restore is unfinished. Complete the restore, or run"
+                + " ssyncdctl snapshot abandon.");
       }
       SortedMap<Scope, List<Mutation>> found = found(which);
       SortedMap<Scope, Integer> counts = new TreeMap<>();
@@ -95,7 +95,7 @@ public final class Purges {
       // First, because a purge that is repeated after a failure no longer finds the records.
       commitWatermarks(found);
       long end = commit(found);
-      log.info("purged {}, ended by entry {}", counts, end);
+      log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaited(counts, end);
     } finally {
       busy.set(false);

@@ -86,7 +86,7 @@ public final class Snapshots {
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
     if (!busy.compareAndSet(false, true)) {
-      throw new LogUnavailableException("another restore is under way on this node");
+      throw new LogUnavailableException("Another snapshot restore is in progress on this member.");
     }
     try {
       SavedTableReader reader = new SavedTableReader(from);
@@ -100,21 +100,21 @@ public final class Snapshots {
   private void check(SavedTable saved, boolean otherCluster) throws RestoreRefusedException {
     if (!saved.cluster().equals(config.log().cluster()) && !otherCluster) {
       throw new RestoreRefusedException(
-          "it was saved from cluster "
+          "the snapshot was saved from cluster "
               + saved.cluster()
-              + ", this one is "
+              + ", but this cluster is "
               + config.log().cluster()
-              + " (--force takes it all the same)");
+              + " (use --force to restore it anyway)");
     }
     for (Kind kind : Kind.values()) {
       int most = limits.most(kind);
       if (saved.count(kind) > most) {
         throw new RestoreRefusedException(
-            "it holds "
+            "the snapshot holds "
                 + saved.count(kind)
                 + " "
                 + kind.word()
-                + " records; the bound here is "
+                + " records, but the limit on this member is "
                 + most);
       }
     }
@@ -140,11 +140,11 @@ public final class Snapshots {
     return under == null
         ? null
         : WarningCatalogue.RESTORE_UNFINISHED.with(
-            "a restore of the table saved at "
+            "The restore of the snapshot from "
                 + Instant.ofEpochMilli(under.savedAtMs())
-                + " is under way or was broken off, after "
+                + " is in progress or was interrupted after "
                 + under.records()
-                + " records; the table is as it was: restore again, or ssyncdctl snapshot abandon");
+                + " records. The replicated state is unchanged so far.");
   }
 
   /** A step that is committed twice counts once. */
@@ -167,7 +167,10 @@ public final class Snapshots {
     RestoreReport run() throws IOException, LogUnavailableException, InterruptedException {
       boolean done = false;
       SavedTable saved = reader.header();
-      log.info("restoring {} records saved at index {}", saved.records(), saved.index());
+      log.info(
+          "Restoring {} records from a snapshot that was saved at log index {}.",
+          saved.records(),
+          saved.index());
       try {
         require(commit(request, new RestoreStep.Begin(saved.savedAtMs())));
         parts();
@@ -176,7 +179,10 @@ public final class Snapshots {
         require(end);
         done = true;
         long holds = Arrays.stream(Kind.values()).mapToLong(table::count).sum();
-        log.info("restored {} records with entry {}", saved.records(), end.index());
+        log.info(
+            "Restored {} records from the snapshot, at log entry {}.",
+            saved.records(),
+            end.index());
         return new RestoreReport(saved, end.index(), Math.max(0, holds - saved.records()));
       } finally {
         if (!done) {
@@ -210,9 +216,10 @@ public final class Snapshots {
       switch (committed.outcome()) {
         case APPLIED, DUPLICATE -> {}
         case STALE_EPOCH ->
-            throw new LogUnavailableException("another restore took the place of this one");
+            throw new LogUnavailableException("Another snapshot restore has superseded this one.");
         default ->
-            throw new IllegalStateException("a step of a restore came out " + committed.outcome());
+            throw new IllegalStateException(
+                "a step of the snapshot restore had the unexpected outcome " + committed.outcome());
       }
     }
 
@@ -225,7 +232,10 @@ public final class Snapshots {
               .whenComplete(
                   (done, error) -> {
                     if (error != null) {
-                      log.info("a restore that failed is not abandoned: {}", Cause.text(error));
+                      log.info(
+                          "A failed snapshot restore could not be cleaned up. Run ssyncdctl"
+                              + " snapshot abandon. Cause: {}",
+                          Cause.text(error));
                     }
                   });
     }

@@ -65,17 +65,17 @@ final class WriteDraft {
   boolean isAnythingKnown() {
     if (table.appliedIndex() == 0) {
       error(
-          "this node knows of nothing yet: since its start no majority has told it how much of its"
-              + " log is committed, and there is no snapshot to go by; nothing was written");
+          "no records were written, because this member has no snapshot and has had no quorum since"
+              + " it started");
       return false;
     }
     if (isBehind()) {
       error(
-          "not all that this node knew: it holds entry "
+          "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
-              + ", and had applied entry "
+              + ", but had reached entry "
               + freshness.index()
-              + " before it was started; what came between is read once a majority is in reach");
+              + " before the restart; the remaining entries are applied when the quorum returns");
     }
     return true;
   }
@@ -110,9 +110,8 @@ final class WriteDraft {
   void refusedWhileIngesting(Feed feed) {
     errors.add(
         feed
-            + ": refused, for this node leads and collects from that Pound: it holds what its"
-            + " traffic made of it, and tells nothing of its traffic while it is written; sessions"
-            + " would be lost (--force writes all the same)");
+            + ": the write was refused, because this leader is ingesting from that Pound, and"
+            + " sessions created during a write would be lost (use --force to write anyway)");
     errorsByKind.merge(feed.kind(), 1, Integer::sum);
     refusedWhileIngesting = true;
   }
@@ -125,11 +124,11 @@ final class WriteDraft {
   WriteReport end(boolean wrote) {
     if (table.epoch() != epoch) {
       notes.add(
-          "epoch "
+          "A new leader epoch ("
               + table.epoch()
-              + " was opened meanwhile: what this report says is of epoch "
+              + ") began during this write, which used the state of epoch "
               + epoch
-              + "; write again for what came since");
+              + ". Repeat the write to include later changes.");
     }
     if (!wrote) {
       boolean refused = refusedWhileIngesting && !failed;

@@ -14,7 +14,9 @@ public final class Cause {
         && (error instanceof CompletionException || error instanceof ExecutionException)) {
       return cause;
     }
-    return error == null ? new IllegalStateException("failed without a reason") : error;
+    return error == null
+        ? new IllegalStateException("the operation failed without reporting a cause")
+        : error;
   }
 
   /** The message, or else the exception's name. */

@@ -80,28 +80,31 @@ public final class DataDirectory implements AutoCloseable {
       throw e;
     } catch (IOException e) {
       opened.close();
-      throw new LogRefusedException("the data directory " + directory + " cannot be used: " + e, e);
+      throw new LogRefusedException("The data directory " + directory + " cannot be used: " + e, e);
     }
   }
 
   private static void prepare(Path directory) throws LogRefusedException {
     if (Files.exists(directory) && !Files.isDirectory(directory)) {
       throw new LogRefusedException(
-          "the data directory " + directory + " is a file; name a directory, or move it away");
+          "The data directory "
+              + directory
+              + " is a file. Move the file away, or configure a directory.");
     }
     try {
       OwnFiles.makeDirectory(directory);
     } catch (IOException e) {
-      throw new LogRefusedException("the data directory " + directory + " cannot be made: " + e, e);
+      throw new LogRefusedException(
+          "The data directory " + directory + " cannot be created: " + e, e);
     }
     try {
       if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
         throw new LogRefusedException(
-            "the data directory " + directory + " is not writable for this user");
+            "The data directory " + directory + " is not writable for this user.");
       }
     } catch (IOException e) {
       throw new LogRefusedException(
-          "the data directory " + directory + " is not writable: " + e, e);
+          "The data directory " + directory + " is not writable: " + e, e);
     }
   }
 
@@ -117,10 +120,11 @@ public final class DataDirectory implements AutoCloseable {
         String pid = pid(channel);
         channel.close();
         throw new LogRefusedException(
-            "the data directory "
+            "The data directory "
                 + directory
                 + " is in use by another daemon"
-                + (pid == null ? "" : ", process " + pid),
+                + (pid == null ? "" : ", process " + pid)
+                + ".",
             new FileSystemException(file.toString(), null, "locked"));
       }
       channel.truncate(0);
@@ -130,7 +134,7 @@ public final class DataDirectory implements AutoCloseable {
     } catch (IOException e) {
       quietly(channel);
       throw new LogRefusedException(
-          "the data directory " + directory + " cannot be locked: " + e, e);
+          "The data directory " + directory + " cannot be locked: " + e, e);
     }
   }
 
@@ -160,13 +164,14 @@ public final class DataDirectory implements AutoCloseable {
     }
     if (!found.equals(wanted)) {
       throw new LogRefusedException(
-          "the data directory "
+          "The data directory "
               + directory
               + " belongs to ["
               + found.text()
-              + "], this node is ["
+              + "], but this member is ["
               + wanted.text()
-              + "]; give each node a directory of its own, or empty this one to join anew");
+              + "]. Give each member its own directory, or empty this one to join the cluster"
+              + " again.");
     }
   }
 
@@ -193,10 +198,10 @@ public final class DataDirectory implements AutoCloseable {
     } else if (gone == null) {
       Warning warning =
           WarningCatalogue.DATA_DIRECTORY_GONE.with(
-              "the data directory "
+              "The data directory "
                   + directory
-                  + " was removed or replaced: what this node commits is kept in memory alone;"
-                  + " restart it while a majority of the others is in sync");
+                  + " was removed or replaced, so this member's changes are no longer saved to"
+                  + " disk. Restart the daemon while a majority of the other members is in sync.");
       gone = warning;
       log.error("{}", warning.text());
     }
@@ -217,7 +222,7 @@ public final class DataDirectory implements AutoCloseable {
       Path unused = Files.setLastModifiedTime(next, FileTime.fromMillis(atMs));
       unused = Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException e) {
-      log.debug("{} cannot be written", file, e);
+      log.debug("Cannot write {}.", file, e);
     }
   }
 
@@ -241,7 +246,10 @@ public final class DataDirectory implements AutoCloseable {
     } catch (NoSuchFileException e) {
       return 0;
     } catch (IOException | NumberFormatException e) {
-      log.warn("{} cannot be read: how far this node was is not known: {}", file, e.toString());
+      log.warn(
+          "Cannot read {}, so the last applied log entry before the restart is unknown. Cause: {}",
+          file,
+          e.toString());
       return 0;
     }
   }
@@ -252,7 +260,7 @@ public final class DataDirectory implements AutoCloseable {
     try {
       lock.release();
     } catch (IOException e) {
-      log.warn("the lock of {} was not released in order", directory, e);
+      log.warn("The lock on the data directory {} could not be released.", directory, e);
     }
     quietly(channel);
   }
@@ -262,7 +270,7 @@ public final class DataDirectory implements AutoCloseable {
       try {
         channel.close();
       } catch (IOException e) {
-        log.debug("a channel was not closed in order", e);
+        log.debug("A file in the data directory could not be closed.", e);
       }
     }
   }

@@ -69,9 +69,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
 
   @Override
   public String why() {
-    return over
-        ? "this node lost the leadership"
-        : "no majority answers, so that its leadership is in doubt";
+    return over ? "this member lost leadership" : "this leader has lost contact with a quorum";
   }
 
   @Override

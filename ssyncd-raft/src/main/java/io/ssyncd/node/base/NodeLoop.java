@@ -40,7 +40,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
     try {
       executor.execute(() -> guarded(task));
     } catch (RejectedExecutionException e) {
-      log.debug("a task came after the end", e);
+      log.debug("Ignoring a task that was submitted after shutdown.", e);
     }
   }
 
@@ -57,7 +57,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
           executor.schedule(() -> guarded(task), delay.toNanos(), TimeUnit.NANOSECONDS);
       return () -> timer.cancel(false);
     } catch (RejectedExecutionException e) {
-      log.debug("a timer came after the end", e);
+      log.debug("Ignoring a timer that was scheduled after shutdown.", e);
       return () -> {};
     }
   }
@@ -98,7 +98,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
       long times = failure.toSay(System.nanoTime());
       if (times > 0) {
         log.error(
-            "a task of the node failed with an unexpected error, {} times since this was said",
+            "Internal error in a background task ({} occurrences since the last report).",
             times,
             e);
       }

@@ -37,7 +37,8 @@ public final class Proposer implements AutoCloseable {
     void admit(byte[] entry) throws LogUnavailableException;
   }
 
-  private static final String UNKNOWN = "not known to be committed; it may be, later: ";
+  private static final String UNKNOWN =
+      "The change is not confirmed, but may still be committed later: ";
 
   private final ReplicatedLog raft;
   private final SessionTable table;
@@ -124,10 +125,13 @@ public final class Proposer implements AutoCloseable {
       long unused = raft.barrier().get(most, TimeUnit.MILLISECONDS);
     } catch (ExecutionException | CancellationException e) {
       throw new LogUnavailableException(
-          "no barrier, so this node may be behind: " + Cause.text(Cause.of(e)), e);
+          "This member could not confirm that its replica is up to date: "
+              + Cause.text(Cause.of(e)),
+          e);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
-          "no barrier within " + most + " ms, so this node may be behind", e);
+          "This member could not confirm within " + most + " ms that its replica is up to date.",
+          e);
     }
   }
 
@@ -155,7 +159,8 @@ public final class Proposer implements AutoCloseable {
     private final @Nullable String what;
     private final Backoff backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMost());
     private final CompletableFuture<Committed> done = new CompletableFuture<>();
-    private volatile Throwable late = new LogUnavailableException(UNKNOWN + "no answer yet");
+    private volatile Throwable late =
+        new LogUnavailableException(UNKNOWN + "the leader has not responded yet");
 
     Attempt(byte[] entry, BooleanSupplier wanted, @Nullable String what) {
       this.entry = entry;
@@ -180,9 +185,9 @@ public final class Proposer implements AutoCloseable {
       Throwable cause = Cause.of(error);
       if (cause instanceof LogUnavailableException || cause instanceof RejectedExecutionException) {
         if (what != null) {
-          log.info("{} again: {}", what, Cause.text(cause));
+          log.info("{} was not committed and will be retried: {}", what, Cause.text(cause));
         } else {
-          log.debug("an entry of {} bytes again: {}", entry.length, Cause.text(cause));
+          log.debug("Retrying a log entry of {} bytes: {}", entry.length, Cause.text(cause));
         }
         late = new LogUnavailableException(UNKNOWN + Cause.text(cause), cause);
         timer.schedule(backoff.next(), this::propose);
@@ -198,7 +203,8 @@ public final class Proposer implements AutoCloseable {
     void closed() {
       done.completeExceptionally(
           new LogUnavailableException(
-              "the node is closed; what was proposed before may be committed, later"));
+              "The daemon is shutting down. Changes that were already submitted may still be"
+                  + " committed."));
     }
   }
 }

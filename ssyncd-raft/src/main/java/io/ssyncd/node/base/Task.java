@@ -81,7 +81,7 @@ public final class Task<T> implements Runnable {
   public void run() {
     try {
       if (!begin()) {
-        throw new InterruptedException("it had not begun");
+        throw new InterruptedException("the task was cancelled before it started");
       }
       long before = cpu();
       T value;

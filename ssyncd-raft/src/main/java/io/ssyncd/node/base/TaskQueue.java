@@ -47,7 +47,7 @@ public final class TaskQueue {
   /** Runs a task when those before are done; one too many, or too late, fails at once. */
   public synchronized <T> Task<T> submit(Task<T> task) {
     if (closed) {
-      task.refuse(owner + " is being closed");
+      task.refuse(owner + " is shutting down");
       return task;
     }
     try {
@@ -55,7 +55,7 @@ public final class TaskQueue {
       thread.execute(() -> run(task));
     } catch (RejectedExecutionException e) {
       open.decrementAndGet();
-      task.refuse(owner + ": " + MAX_WAITING + " writes wait already; try again later");
+      task.refuse(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
     }
     return task;
   }

@@ -142,8 +142,8 @@ public final class RecordsClock {
     if (known && Math.abs(now - aheadOfSteadyMs) >= HostClock.LEAST_JUMP.toMillis() && !wasSet) {
       wasSet = true;
       log.warn(
-          "the clock of {} was set by {} ms while it collected: until another member does, the ages"
-              + " of entries of kernel tables are taken as they are",
+          "The clock of leader {} jumped by {} ms. The ages of kernel table entries are not"
+              + " corrected for clock offset until another member becomes leader.",
           collector,
           now - aheadOfSteadyMs);
     }
@@ -173,8 +173,8 @@ public final class RecordsClock {
     if (ahead != 0 && Math.abs(ahead - saidMs) >= WORTH_SAYING_MS) {
       saidMs = ahead;
       log.info(
-          "entries of kernel tables were stamped by the clock of {}, {} ms ahead of this host's,"
-              + " known to within {} ms; their ages are corrected by that",
+          "Kernel table entries carry timestamps from {}, whose clock is {} ms ahead of this host's"
+              + " (+/- {} ms). Their ages are corrected by that offset.",
           collector,
           ahead,
           error.toNanos() / 1e6);

@@ -78,7 +78,11 @@ public final class TimestampRebase {
               .filter(scope -> !scope.kind().isProxy())
               .flatMap(scope -> table.records(scope).stream())
               .toList();
-      log.info("{} records of tables are told anew, {} ms earlier", records.size(), ahead);
+      log.info(
+          "Replicating {} kernel records again, with timestamps moved back by {} ms to match this"
+              + " host's clock.",
+          records.size(),
+          ahead);
       tell(records, 0, ahead, done);
     }
     return done;

@@ -108,7 +108,8 @@ final class Answers {
       throws IOException {
     ScopeBuckets buckets = table.buckets(wanted.scope(), wanted.count());
     if (wanted.bucket() < 0 || wanted.bucket() >= buckets.count() || wanted.after() < 0) {
-      throw new IllegalArgumentException("there is no such bucket: " + wanted.bucket());
+      throw new IllegalArgumentException(
+          "the comparison request names the unknown hash bucket " + wanted.bucket());
     }
     List<SessionRecord> records = buckets.records(wanted.bucket());
     int end = Math.min(wanted.after(), records.size());

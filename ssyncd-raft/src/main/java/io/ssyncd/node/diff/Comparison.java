@@ -65,7 +65,7 @@ final class Comparison {
       byte[] answer = ask.ask(member, new Question.Prepare(request));
       if (answer.length != 1 || answer[0] != Answers.OK) {
         throw new LogUnavailableException(
-            member + " takes part in " + FrozenTables.MOST + " comparisons already; try again");
+            member + " is already running " + FrozenTables.MOST + " comparisons. Retry later.");
       }
     }
   }
@@ -99,7 +99,8 @@ final class Comparison {
               : List.of(first + ": " + one.rest(), second + ": " + two.rest());
       return new TableDiff(first, second, one.index(), scopes, records, more, rest);
     } catch (IOException | MalformedEntryException | IllegalArgumentException e) {
-      throw new LogUnavailableException("an answer that cannot be read: " + e, e);
+      throw new LogUnavailableException(
+          "A member's response to the comparison request cannot be decoded: " + e, e);
     }
   }
 
@@ -152,7 +153,7 @@ final class Comparison {
       throws IOException, LogUnavailableException, InterruptedException {
     DataInputStream from = answer(member, new Question.Buckets(request, scope, count));
     if (from.readInt() != count) {
-      throw new IOException(member + " has another number of buckets");
+      throw new IOException(member + " uses a different number of hash buckets for the comparison");
     }
     long[] digests = new long[count];
     for (int i = 0; i < count; i++) {
@@ -217,8 +218,8 @@ final class Comparison {
         throw new LogUnavailableException(
             member
                 + (status == Answers.WAIT
-                    ? " did not apply the mark in time"
-                    : " no longer knows of this comparison"));
+                    ? " did not catch up with the Raft log in time for the comparison."
+                    : " has discarded this comparison. Run the command again."));
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MS);
     }

@@ -89,7 +89,8 @@ sealed interface Question {
         return new Scope(kind, from.readUTF());
       }
     }
-    throw new IllegalArgumentException("a kind of records that is not known: " + code);
+    throw new IllegalArgumentException(
+        "the comparison request has the unknown record kind " + code);
   }
 
   /**
@@ -101,7 +102,8 @@ sealed interface Question {
     try (DataInputStream from = new DataInputStream(new ByteArrayInputStream(bytes))) {
       int version = from.readByte();
       if (version != VERSION) {
-        throw new IllegalArgumentException("a question of version " + version);
+        throw new IllegalArgumentException(
+            "the comparison request has the unsupported version " + version);
       }
       int step = from.readByte();
       UUID request = new UUID(from.readLong(), from.readLong());
@@ -112,10 +114,13 @@ sealed interface Question {
         case 4 ->
             new Records(request, readScope(from), from.readInt(), from.readInt(), from.readInt());
         case 5 -> new Done(request);
-        default -> throw new IllegalArgumentException("a question of step " + step);
+        default ->
+            throw new IllegalArgumentException(
+                "the comparison request has the unknown step " + step);
       };
     } catch (IOException e) {
-      throw new IllegalArgumentException("a question of " + bytes.length + " bytes: " + e, e);
+      throw new IllegalArgumentException(
+          "the comparison request of " + bytes.length + " bytes is malformed: " + e, e);
     }
   }
 }

@@ -102,7 +102,8 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
       done.completeExceptionally(e);
     } catch (RejectedExecutionException e) {
       done.completeExceptionally(
-          new RejectedExecutionException(MAX_WAITING + " questions wait already"));
+          new RejectedExecutionException(
+              MAX_WAITING + " comparison requests are already queued. Retry later."));
     }
     return done;
   }
@@ -119,15 +120,17 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   public TableDiff compare(String first, String second, int most)
       throws LogUnavailableException, InterruptedException {
     if (first.equals(second)) {
-      throw new IllegalArgumentException("two members are compared, not " + first + " with itself");
+      throw new IllegalArgumentException(
+          "Cannot compare " + first + " with itself. Name two different members.");
     }
     for (String member : new String[] {first, second}) {
       if (raft.members().stream().noneMatch(known -> known.name().equals(member))) {
-        throw new IllegalArgumentException("there is no member " + member);
+        throw new IllegalArgumentException("The cluster has no member named " + member + ".");
       }
     }
     if (most < 1 || most > MAX_RECORDS) {
-      throw new IllegalArgumentException("1 to " + MAX_RECORDS + " records, not " + most);
+      throw new IllegalArgumentException(
+          "The number of records to list must be 1 to " + MAX_RECORDS + ", but is " + most + ".");
     }
     UUID request = UUID.randomUUID();
     Comparison comparison = new Comparison(request, first, second, most, this::ask);
@@ -147,14 +150,14 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     } catch (RuntimeException e) {
       mark = CompletableFuture.failedFuture(e);
     }
-    Object unused = await(mark, "no mark in the log");
+    Object unused = await(mark, "The comparison request was not committed to the Raft log");
   }
 
   private byte[] ask(String member, Question question)
       throws LogUnavailableException, InterruptedException {
     return await(
         member.equals(self) ? answer(self, question.encode()) : raft.ask(member, question.encode()),
-        member + " does not answer");
+        member + " did not respond");
   }
 
   private static <T> T await(CompletableFuture<T> answer, String why)
@@ -165,7 +168,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new LogUnavailableException(why + ": " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
-      throw new LogUnavailableException(why + " within " + ANSWER_SECONDS + " s", e);
+      throw new LogUnavailableException(why + " within " + ANSWER_SECONDS + " s.", e);
     }
   }
 

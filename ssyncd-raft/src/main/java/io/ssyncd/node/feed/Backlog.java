@@ -154,8 +154,7 @@ final class Backlog {
                 : refilling ? total : changes - written);
     Duration estimate = timeFor(records);
     if (refilling && total > 0) {
-      return Readiness.catchingUp(
-          "it is being filled with the replicated records", records, estimate);
+      return Readiness.catchingUp("the initial standby sync is in progress", records, estimate);
     }
     if (estimate.compareTo(Readiness.MAX_DELAY) <= 0) {
       excessSinceNanos = null;
@@ -167,7 +166,7 @@ final class Backlog {
     }
     excessSinceNanos = since;
     return nowNanos - since >= GRACE_PERIOD.toNanos()
-        ? Readiness.catchingUp("it is behind the replicated table", records, estimate)
+        ? Readiness.catchingUp("the standby sync is behind the replicated state", records, estimate)
         : Readiness.READY;
   }
 }

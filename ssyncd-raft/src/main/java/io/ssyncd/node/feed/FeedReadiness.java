@@ -73,7 +73,7 @@ public final class FeedReadiness {
   public Readiness evaluate(Setup setup, TableView table, long records, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
     if (!local.isOpen()) {
-      String reason = "it cannot be opened on this host";
+      String reason = "replication cannot be started on this host";
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
       return setup.configured() ? refused : refused.asDeliberate();
     }
@@ -88,13 +88,14 @@ public final class FeedReadiness {
     Optional<Readiness> verdict =
         local.ask(
             endpoint -> endpoint.readiness(table),
-            Optional.of(Readiness.notReady("its check failed; the daemon's log has the error")));
+            Optional.of(
+                Readiness.notReady("the readiness check failed; the daemon's log has the error")));
     Readiness host = verdict.orElseGet(() -> proxy ? releasedProxyRules() : Readiness.READY);
     if (!setup.writtenOnPromotion()) {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : deliberate(Impact.STATE_LOST, "promotion.write leaves this kind out", records);
+              : deliberate(Impact.STATE_LOST, "promotion.write excludes this record kind", records);
       return omitted.worse(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
     }
     if (verdict.isEmpty()) {
@@ -144,7 +145,7 @@ public final class FeedReadiness {
    */
   private @Nullable Readiness deliberateAbsence(Setup setup) {
     if (!setup.configured() && !everConnected) {
-      return Readiness.unavailable("this host does not have the farm").asDeliberate();
+      return Readiness.unavailable("the farm is not configured on this host").asDeliberate();
     }
     boolean expected =
         setup.leads()
@@ -154,8 +155,8 @@ public final class FeedReadiness {
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.isAway()
         ? Readiness.unavailable(
-                "its proxy does not run on this standby, so a failover waits until it is started"
-                    + " and filled")
+                "Pound is not running on this standby, so a failover must wait for Pound to start"
+                    + " and receive its sessions")
             .asDeliberate()
         : null;
   }
@@ -163,15 +164,16 @@ public final class FeedReadiness {
   /** Judges a proxy whose endpoint predates {@link io.ssyncd.node.Endpoint#readiness}. */
   private Readiness releasedProxyRules() {
     if (local.isDeaf()) {
-      return Readiness.notReplicating("its proxy reports no sessions");
+      return Readiness.notReplicating("Pound sends no session events");
     }
     if (local.isAway()) {
-      return Readiness.unavailable("its proxy is not reachable");
+      return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.unprepared();
     return unprepared == null
         ? Readiness.READY
-        : Readiness.notReady("its proxy would refuse sessions (" + unprepared.code() + ")");
+        : Readiness.notReady(
+            "Pound would refuse the replicated sessions (" + unprepared.code() + ")");
   }
 
   private Readiness lastWrite() {
@@ -191,13 +193,16 @@ public final class FeedReadiness {
     Backlog backlog = local.backlog();
     if (!setup.caughtUp()) {
       return Readiness.catchingUp(
-          "the daemon has not caught up with the log since its start", 0, Duration.ZERO);
+          "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
     if (!setup.keptCurrent() && !setup.leads()) {
       backlog.lostContents();
       return records == 0
           ? Readiness.READY
-          : deliberate(Impact.DELAY, "it is written only on promotion", records);
+          : deliberate(
+              Impact.DELAY,
+              "standby sync is off, so records are restored only during a failover",
+              records);
     }
     if (local.isUnwritten() && !backlog.isWriting()) {
       backlog.lostContents();

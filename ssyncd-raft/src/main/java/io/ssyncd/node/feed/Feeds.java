@@ -252,15 +252,15 @@ public final class Feeds implements HostRecords {
     String refusal = null;
     EndpointFactory factory = factories.get(feed.kind());
     if (factory == null) {
-      refusal = "it is not set up for " + feed.kind().word();
+      refusal = "the record kind " + feed.kind().word() + " is not enabled";
     } else {
       try {
         endpoint = factory.open(feed);
         endpoint.takenInElsewhere(this::isTakenIn);
-        log.info("{} opened", feed);
+        log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
-        log.warn("{} cannot be opened on this host: {}", feed, refusal, e);
+        log.warn("Replication of {} cannot be started on this host: {}", feed, refusal, e);
       }
     }
     return new LocalFeed(
@@ -323,6 +323,10 @@ public final class Feeds implements HostRecords {
     return over == 0
         ? null
         : WarningCatalogue.TOO_MANY_FEEDS.with(
-            over + " feeds beyond the " + MAX_FEEDS + " that a node takes are left out");
+            "This member can replicate at most "
+                + MAX_FEEDS
+                + " farms and record kinds. "
+                + over
+                + " more are not replicated.");
   }
 }

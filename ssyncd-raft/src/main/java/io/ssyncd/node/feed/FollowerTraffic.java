@@ -64,10 +64,10 @@ public final class FollowerTraffic {
         merged.isEmpty() && lost.isEmpty()
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.with(
-                "Clients use this node's Pound, but another node leads."
-                    + sentence(merged, "are forwarded to the leader")
+                "Clients are using this member's Pound, but another member is the leader."
+                    + sentence(merged, "are being forwarded to the leader")
                     + sentence(lost, "are not being replicated")
-                    + " Check where the VIP is.");
+                    + " Check which host holds the VIP.");
   }
 
   private static String sentence(TreeSet<String> farms, String fate) {

@@ -174,14 +174,16 @@ public final class FollowerWrites implements TableListener {
     boolean busy = feed.busy(feed.local().traffic(), nowNanos, QUIET);
     VipWatch where = vip.get();
     if (where.holds()) {
-      return "this host holds the address";
+      return "this host holds the VIP";
     }
     if (busy) {
-      return "its Pound has traffic";
+      return "Pound is receiving client traffic";
     }
     // Where the address is known to be elsewhere its clients are, too.
     boolean led = ledUntil != null && nowNanos - ledUntil < QUIET.toNanos();
-    return led && where.here() ? "this node led a moment ago, and clients may still come" : null;
+    return led && where.here()
+        ? "this member was the leader a moment ago and may still receive traffic"
+        : null;
   }
 
   private void write(FollowedFeed feed, boolean serving) {
@@ -221,7 +223,9 @@ public final class FollowerWrites implements TableListener {
 
     @Override
     public String why() {
-      return following ? "clients come to its Pound" : "this node no longer follows a leader";
+      return following
+          ? "Pound is receiving client traffic"
+          : "this member no longer follows a leader";
     }
 
     private boolean hasTraffic() {
@@ -312,7 +316,7 @@ public final class FollowerWrites implements TableListener {
   private static Optional<String> behind(FollowedFeed feed, long nowNanos) {
     String paused = feed.status().paused();
     return paused == null && feed.isFilling(nowNanos, FILLING)
-        ? Optional.of("it is still being written from the beginning")
+        ? Optional.of("the initial sync is still in progress")
         : Optional.ofNullable(paused);
   }
 
@@ -326,6 +330,6 @@ public final class FollowerWrites implements TableListener {
     return paused.isEmpty()
         ? null
         : WarningCatalogue.NOT_KEPT_CURRENT.with(
-            "not kept current on this node, though it follows: " + paused);
+            "The standby sync on this member is paused or incomplete (" + paused + ").");
   }
 }

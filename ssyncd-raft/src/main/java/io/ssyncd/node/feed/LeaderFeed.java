@@ -250,7 +250,10 @@ public final class LeaderFeed {
     local.backlog().lostContents();
     phase = Phase.RETRYING;
     Duration pause = replacements.pause(System.nanoTime());
-    log.info("{}: its process was replaced; the table is written into the new one", feed());
+    log.info(
+        "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
+            + " process.",
+        feed());
     CompletableFuture<Void> committed =
         ingest
             .drained(intake)
@@ -279,5 +282,9 @@ public final class LeaderFeed {
     return now == null
         ? CompletableFuture.completedFuture(null)
         : now.result().handle((reports, error) -> null);
+  }
+
+  long countNotRestored() {
+    return local.health().countNotRestored();
   }
 }

@@ -99,6 +99,11 @@ public final class LeaderFeeds {
     return feeds.values().stream().allMatch(LeaderFeed::written);
   }
 
+  /** Returns how many records the last writes refused or read back with another value. */
+  public long countNotRestored() {
+    return feeds.values().stream().mapToLong(LeaderFeed::countNotRestored).sum();
+  }
+
   /** Whether any source speaks. */
   public boolean anyIngesting() {
     return feeds.values().stream().anyMatch(feed -> feed.phase() == LeaderFeed.Phase.INGESTING);

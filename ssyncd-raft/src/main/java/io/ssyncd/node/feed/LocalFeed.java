@@ -164,9 +164,7 @@ public final class LocalFeed {
     NodeLoop.Timer limit =
         timer.schedule(
             writeMost,
-            () ->
-                write.expire(
-                    "a write may take " + writeMost.toSeconds() + " s, this one took longer"));
+            () -> write.expire("the write timed out after " + writeMost.toSeconds() + " s"));
     if (whom == For.PROMOTION) {
       health.writing(write);
     }
@@ -177,7 +175,7 @@ public final class LocalFeed {
               if (reports == null) {
                 ended(write, order, whom, Cause.of(error));
               } else if (write.isCalledOff()) {
-                log.info("{}: its write came to its end although it was called off", feed);
+                log.info("{}: A cancelled write completed before it could be stopped.", feed);
               } else if (!order.dryRun()) {
                 boolean whole = order.scopes().isEmpty() || feed.kind().isProxy();
                 health.written(write, reports, whole);
@@ -188,7 +186,7 @@ public final class LocalFeed {
   private Endpoint opened() throws IOException {
     Endpoint end = endpoint;
     if (end == null) {
-      throw new IOException(feed + " cannot be opened on this host");
+      throw new IOException("replication of " + feed + " cannot be started on this host");
     }
     return end;
   }
@@ -197,7 +195,7 @@ public final class LocalFeed {
       throws IOException, InterruptedException, FencedException {
     Endpoint end = opened();
     if (!order.fence().holds()) {
-      throw new FencedException(feed + ": nothing was written: " + order.fence().why());
+      throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
     // An operator's write of some scopes, and a dry run, leave the rest of the backlog.
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
@@ -222,12 +220,12 @@ public final class LocalFeed {
     String text = Cause.text(why);
     boolean brokenOff = why instanceof FencedException || why instanceof InterruptedException;
     if (brokenOff) {
-      String by = order.fence().holds() ? "it was called off" : order.fence().why();
-      log.info("{}: its write ended early, for {}: {}", feed, by, text);
+      String by = order.fence().holds() ? "the write was cancelled" : order.fence().why();
+      log.info("{}: Restoring records stopped early because {}. Details: {}", feed, by, text);
     } else if (isUnexpected(why)) {
       unexpected(why);
     } else if (health.isNews(text)) {
-      log.info("{} was not written: {}", feed, text);
+      log.info("{}: The replicated records could not be restored on this host: {}", feed, text);
     }
     if (order.dryRun() || brokenOff && whom == For.FOLLOWER) {
       return;
@@ -264,7 +262,7 @@ public final class LocalFeed {
           tell(
               end -> {
                 end.close();
-                log.info("{} closed", feed);
+                log.info("Replication of {} has stopped on this member.", feed);
               });
           closed.run();
         });
@@ -279,8 +277,9 @@ public final class LocalFeed {
       opened().source().start(intake);
       ingesting = true;
     } catch (IOException | RuntimeException e) {
-      log.error("{}: its source did not start", feed, e);
-      health.failed(this, "its source did not start: " + e);
+      log.error(
+          "{}: Reading local changes could not be started, so they are not replicated.", feed, e);
+      health.failed(this, "reading local changes could not be started: " + e);
       stopSource();
     }
     return ingesting;
@@ -294,7 +293,7 @@ public final class LocalFeed {
 
   /** Has it tell again of what the table lacks. */
   void resync() {
-    log.info("{} is compared with the table once more", feed);
+    log.info("{}: Comparing the local records with the replicated state again.", feed);
     tell(end -> end.source().resync());
   }
 
@@ -328,7 +327,12 @@ public final class LocalFeed {
   private void unexpected(Throwable e) {
     long times = bugs.toSay(System.nanoTime());
     if (times > 0) {
-      log.error("{}: {} unexpected errors of its endpoint since this was said", feed, times, e);
+      log.error(
+          "{}: Internal error while reading or writing records ({} occurrences since the last"
+              + " report).",
+          feed,
+          times,
+          e);
     }
   }
 
@@ -441,7 +445,7 @@ public final class LocalFeed {
     long all = records(table.counts());
     OptionalLong left = ask(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
-    return feed + " lacks " + count + " records";
+    return feed + " is missing " + count + " records";
   }
 
   /** Whether its sink is being written, or was so lately. */
@@ -466,14 +470,18 @@ public final class LocalFeed {
   public List<Warning> warnings() {
     if (endpoint == null) {
       return List.of(
-          WarningCatalogue.FEED_REFUSED.with(feed + " cannot be opened on this host: " + refusal));
+          WarningCatalogue.FEED_REFUSED.with(
+              "Replication of " + feed + " cannot be started on this host: " + refusal));
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.warning()).forEach(all::add);
     if (counters.unfitWithin(UNFIT_SHOWN, System.nanoTime())) {
       all.add(
           WarningCatalogue.UNFIT_CHANGES.with(
-              feed + ": " + counters.unfitChanges() + " changes fit into no batch and were lost"));
+              feed
+                  + ": "
+                  + counters.unfitChanges()
+                  + " changes were too large for a log entry and were not replicated."));
     }
     all.addAll(source().warnings());
     Stream.concat(

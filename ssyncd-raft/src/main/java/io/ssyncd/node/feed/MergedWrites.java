@@ -155,7 +155,8 @@ final class MergedWrites {
     }
     if (error != null && !failing && !leaderTerm.isOver()) {
       log.warn(
-          "{}: {} merged sessions could not be written and will be retried: {}",
+          "{}: {} sessions received from a standby could not be written to Pound. The write will be"
+              + " retried. Cause: {}",
           local.feed(),
           keys.size(),
           Cause.text(Cause.of(error)));

@@ -4,6 +4,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
@@ -11,15 +12,21 @@ import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** How a feed's sink stands, by what was written there. Thread-safe. */
 public final class SinkHealth {
   /** So often all records are looked at for what the last write lacked. */
   private static final Duration REVIEW = Duration.ofSeconds(10);
+
+  private static final Logger log = LoggerFactory.getLogger(SinkHealth.class);
 
   private final Feed feed;
   private SinkState state = SinkState.IDLE;
@@ -35,6 +42,9 @@ public final class SinkHealth {
   /** Why the last one did not come to its end; null if one did since. */
   private @Nullable String why;
 
+  /** The reasons of the last logged refusal; empty once it has cleared. */
+  private Set<String> loggedReasons = Set.of();
+
   private long writes;
   private long failures;
 
@@ -48,6 +58,9 @@ public final class SinkHealth {
   }
 
   private void become(SinkState next) {
+    if (next == SinkState.VERIFIED) {
+      loggedReasons = Set.of();
+    }
     if (next != state) {
       state = next;
       since = Instant.now();
@@ -88,6 +101,41 @@ public final class SinkHealth {
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
     become(complete ? SinkState.VERIFIED : SinkState.PARTIAL, by);
+    logRefusals();
+  }
+
+  /** Warns once for each set of reasons, because a standby repeats its writes continuously. */
+  private void logRefusals() {
+    Set<String> reasons = new TreeSet<>();
+    for (ScopeReport report : reports) {
+      report
+          .reasons()
+          .forEach(
+              (reason, count) -> {
+                if (count > 0 && reason != Reason.EXPIRED) {
+                  reasons.add(reason.word());
+                }
+              });
+      if (report.mismatched() > 0) {
+        reasons.add("mismatched");
+      }
+    }
+    if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
+      long count = countNotRestored();
+      log.warn(
+          "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
+              + " Run ssyncdctl write all --dry-run for details.",
+          Subjects.of(feed),
+          count,
+          count == 1 ? "record" : "records",
+          String.join(", ", reasons));
+    }
+    loggedReasons = reasons;
+  }
+
+  /** Returns how many records the last write refused or read back with another value. */
+  synchronized long countNotRestored() {
+    return reports.stream().mapToLong(report -> report.refused() + report.mismatched()).sum();
   }
 
   /** Whether that was not why the last write did not come to its end. */
@@ -170,17 +218,18 @@ public final class SinkHealth {
   /** What the operator should know of it; null if nothing. */
   synchronized @Nullable Warning warning() {
     if (state == SinkState.FAILED) {
-      return WarningCatalogue.SINK_FAILED.with(feed + " could not be written: " + why);
+      return WarningCatalogue.SINK_FAILED.with(
+          "The records of " + feed + " could not be restored on this host: " + why);
     }
     return state != SinkState.PARTIAL
         ? null
         : WarningCatalogue.SINK_PARTIAL.with(
             feed
-                + ": of the last write "
+                + ": The last write was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()
-                + " records were refused and "
+                + " records were refused, and "
                 + reports.stream().mapToLong(ScopeReport::mismatched).sum()
-                + " read back otherwise");
+                + " had a different value when read back.");
   }
 
   /** Whether it is being written, or could not be. */
@@ -195,11 +244,7 @@ public final class SinkHealth {
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
     return count == 0
         ? null
-        : feed
-            + " lacks "
-            + count
-            + " records that belong there: "
-            + String.join(", ", missing.keySet());
+        : feed + " is missing " + count + " records (" + String.join(", ", missing.keySet()) + ")";
   }
 
   synchronized SinkState state() {
@@ -219,10 +264,7 @@ public final class SinkHealth {
     long count = missing.values().stream().mapToLong(Long::longValue).sum();
     return count == 0
         ? null
-        : count
-            + " of its records could not be written ("
-            + String.join(", ", missing.keySet())
-            + ")";
+        : count + " records could not be restored (" + String.join(", ", missing.keySet()) + ")";
   }
 
   private SortedMap<String, Long> missingByReason() {

@@ -48,8 +48,8 @@ public final class StandbyProxyMarker {
       OwnFiles.write(file, "A proxy that does not run on this standby is a fault.\n");
     } catch (IOException e) {
       log.warn(
-          "{} could not be written. After a restart, the other members may not report a proxy"
-              + " that fails to start here: {}",
+          "Cannot write {}. After this daemon restarts, the other members may not warn if Pound"
+              + " fails to start on this host. Cause: {}",
           file,
           e.toString());
     }

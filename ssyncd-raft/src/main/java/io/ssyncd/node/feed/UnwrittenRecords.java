@@ -50,7 +50,7 @@ public final class UnwrittenRecords {
     String named =
         left.entrySet().stream().limit(MAX_NAMED).map(this::text).collect(Collectors.joining("; "));
     int more = left.size() - MAX_NAMED;
-    return more > 0 ? named + "; and those of " + more + " more" : named;
+    return more > 0 ? named + "; and the records of " + more + " more farms" : named;
   }
 
   private SortedMap<Feed, Integer> counts() {
@@ -88,7 +88,7 @@ public final class UnwrittenRecords {
                       ? "an operator has stopped its replication"
                       : notEnabled
                           ? feed.kind().word() + " is not enabled on this member"
-                          : "this host does not have the farm";
+                          : "the farm is not configured on this host";
               boolean mistake = notEnabled && enabledElsewhere.test(subject);
               subjects.put(
                   subject,
@@ -107,11 +107,11 @@ public final class UnwrittenRecords {
 
   private String why(Feed feed) {
     if (table.stoppedFeeds().contains(feed)) {
-      return "which is stopped";
+      return "whose replication is stopped";
     }
     return written.contains(feed.kind())
-        ? "which this host does not have"
-        : "which promotion.write leaves out";
+        ? "which is not configured on this host"
+        : "which promotion.write excludes";
   }
 
   /**
@@ -121,6 +121,7 @@ public final class UnwrittenRecords {
     String text = text();
     return text == null
         ? null
-        : WarningCatalogue.NOT_WRITTEN.with("if this node takes over it does not write " + text);
+        : WarningCatalogue.NOT_WRITTEN.with(
+            "After a failover, this member would not restore " + text + ".");
   }
 }

@@ -54,7 +54,8 @@ public final class Histories {
   public LogHistory read(Predicate<SessionKey> who, Collection<SessionKey> held, int mostChanges)
       throws LogUnavailableException, InterruptedException {
     if (!places.tryAcquire()) {
-      throw new LogUnavailableException("others read the log already: try again");
+      throw new LogUnavailableException(
+          "Other history queries are already reading the Raft log. Retry later.");
     }
     try {
       reading.acquire();
@@ -104,7 +105,7 @@ public final class Histories {
     } catch (ExecutionException e) {
       throw e.getCause() instanceof LogUnavailableException unavailable
           ? unavailable
-          : new LogUnavailableException("the log cannot be read: " + e.getCause(), e);
+          : new LogUnavailableException("The Raft log cannot be read: " + e.getCause(), e);
     }
   }
 }

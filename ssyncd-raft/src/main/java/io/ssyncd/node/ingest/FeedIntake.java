@@ -145,7 +145,8 @@ public final class FeedIntake implements Intake {
       dropped = true;
       counters.overflow();
       log.warn(
-          "{}: {} changes wait for the log, new ones are dropped until it has caught up",
+          "{}: The ingest queue is full ({} changes). New changes are dropped until it drains, and"
+              + " a full resync follows.",
           name,
           waiting.size());
     }
@@ -212,7 +213,7 @@ public final class FeedIntake implements Intake {
       return batch.add(mutation);
     } catch (IllegalArgumentException e) {
       counters.unfit();
-      log.error("{}: a change cannot be proposed: {}", name, e.getMessage());
+      log.error("{}: A change cannot be encoded and is not replicated: {}", name, e.getMessage());
       return true;
     }
   }

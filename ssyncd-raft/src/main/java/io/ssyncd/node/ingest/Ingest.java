@@ -278,26 +278,35 @@ public final class Ingest {
                   + now.sequence()
                   + " of epoch "
                   + leaderTerm.epoch()
-                  + " is not this node's");
+                  + " was written by another member");
         }
       }
-      case STALE_EPOCH -> stop("another OPEN took the place of epoch " + leaderTerm.epoch());
+      case STALE_EPOCH -> stop("a newer promotion superseded epoch " + leaderTerm.epoch());
       case GAP ->
-          stop("batch " + now.sequence() + " of epoch " + leaderTerm.epoch() + " left a gap");
-      default -> stop("batch " + now.sequence() + " could not be read back: a bug");
+          stop(
+              "batch "
+                  + now.sequence()
+                  + " of epoch "
+                  + leaderTerm.epoch()
+                  + " was committed out of sequence");
+      default -> stop("batch " + now.sequence() + " could not be decoded, which is a bug");
     }
   }
 
   private void failed(Flight now, Throwable error) {
     if (error instanceof LogUnavailableException || error instanceof RejectedExecutionException) {
       counters.repeated();
-      log.debug("batch {} again: {}", now.sequence(), error.getMessage());
+      log.debug("Retrying batch {} of changes: {}", now.sequence(), error.getMessage());
       Flight again = now.repeated();
       flight = again;
       NodeLoop.Timer unused = thread.schedule(backoff.next(), () -> propose(again));
     } else {
-      log.error("batch {} of {} bytes failed", now.sequence(), now.bytes().length, error);
-      stop("batch " + now.sequence() + " failed: " + error);
+      log.error(
+          "Batch {} of changes ({} bytes) could not be committed to the Raft log.",
+          now.sequence(),
+          now.bytes().length,
+          error);
+      stop("batch " + now.sequence() + " could not be committed: " + error);
     }
   }
 

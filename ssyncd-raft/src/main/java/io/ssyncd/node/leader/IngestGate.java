@@ -61,8 +61,8 @@ final class IngestGate {
   /** Why it is shut, of a term that has verified its sinks. */
   String whyNot() {
     if (closed) {
-      return "the node is being closed";
+      return "the daemon is shutting down";
     }
-    return quorum ? "traffic comes to another host" : "no majority answers";
+    return quorum ? "another host holds the VIP" : "there is no quorum";
   }
 }

@@ -75,7 +75,7 @@ public final class LeadershipReturn {
     // The last notice of a leader that crashed or is still paused has neither state.
     NodeState state = holder == null ? null : members.state(holder);
     if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
-      log.info("{} holds the VIP and can serve. Handing leadership to it.", holder);
+      log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);
       transferTerm = term;
       transfer =
           transfers

@@ -40,7 +40,10 @@ public final class LeaseKeeper {
       return;
     }
     if (gap > lease.toNanos()) {
-      log.warn("this process stood still for {} ms while it led", gap / 1_000_000);
+      log.warn(
+          "The daemon was paused for {} ms while it was the leader. Check this host for overload or"
+              + " swapping.",
+          gap / 1_000_000);
       doubted = leaderTerm;
     }
     if (leaderTerm.equals(doubted)) {

@@ -118,7 +118,7 @@ public final class Promotion {
   public void role(Role role, long inTerm) {
     boolean now = role == Role.LEADER;
     if (leaderTerm != null && (!now || inTerm != term)) {
-      end("no longer the leader of term " + term);
+      end("its leadership of term " + term + " has ended");
     }
     boolean news = now && (!leads || inTerm != term);
     leads = now;
@@ -138,7 +138,10 @@ public final class Promotion {
 
   private void begin() {
     if (aside.getAsBoolean()) {
-      log.info("elected in term {}, and not to lead: handing leadership on", term);
+      log.info(
+          "This member was elected in term {}, but is a witness or in maintenance mode. It will"
+              + " hand leadership over.",
+          term);
       show(NodeState.ELECTED);
       parts.handOn();
       return;
@@ -148,11 +151,12 @@ public final class Promotion {
     leaderTerm = now;
     gate.begin();
     verified = false;
-    to(NodeState.ELECTED, "elected in term " + term);
+    to(NodeState.ELECTED, "Starting the promotion for term " + term + ".");
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.request()));
     var unused =
         proposer
-            .proposeWhile(() -> waitsForOpen(now), "OPEN of term " + now.term(), open)
+            .proposeWhile(
+                () -> waitsForOpen(now), "The first log entry of term " + now.term(), open)
             .whenComplete((done, error) -> loop.execute(() -> proposed(now, error)));
   }
 
@@ -160,8 +164,11 @@ public final class Promotion {
     if (error == null) {
       tableChanged();
     } else if (waitsForOpen(which)) {
-      log.error("the OPEN of term {} failed with an unexpected error", which.term(), error);
-      superseded("its OPEN failed");
+      log.error(
+          "Internal error: the first log entry of term {} could not be committed.",
+          which.term(),
+          error);
+      superseded("the first log entry of the term could not be committed");
     }
   }
 
@@ -181,11 +188,11 @@ public final class Promotion {
         if (isNewest(index.getAsLong())) {
           open(now, index.getAsLong());
         } else {
-          superseded(newest() + " came after this node's");
+          superseded(newest() + " superseded this member's promotion");
         }
       }
     } else if (now.epoch() != 0 && !isNewest(now.epoch())) {
-      superseded(newest() + " came after epoch " + now.epoch());
+      superseded(newest() + " superseded this member's epoch " + now.epoch());
     }
   }
 
@@ -197,14 +204,14 @@ public final class Promotion {
   /** What came after it, in words. */
   private String newest() {
     String ingester = table.ingester();
-    return ingester == null ? "a restored table" : "an OPEN of " + ingester;
+    return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
 
   private void open(LeaderTerm now, long index) {
     now.opened(index);
-    to(NodeState.CAUGHT_UP, "everything up to entry " + index + " is applied");
+    to(NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
     feeds = parts.feeds(now, this);
-    to(NodeState.WRITING, "the sinks are written");
+    to(NodeState.WRITING, "Restoring the replicated records on this host.");
     advance();
   }
 
@@ -237,7 +244,10 @@ public final class Promotion {
   /** Told by the log's refusal of a batch. */
   void broken(LeaderTerm which, String why) {
     if (which == leaderTerm) {
-      log.warn("epoch {} ended: {}", which.epoch(), why);
+      log.warn(
+          "This leader's epoch {} ended unexpectedly, so the promotion starts again: {}.",
+          which.epoch(),
+          why);
       superseded(why);
     }
   }
@@ -253,7 +263,7 @@ public final class Promotion {
     feeds = null;
     services = null;
     drained = false;
-    to(NodeState.DRAINING, why);
+    to(NodeState.DRAINING, "This member stops ingesting changes, because " + why + ".");
     CompletableFuture<Void> stopped =
         sinks == null ? CompletableFuture.completedFuture(null) : sinks.end();
     var unused =
@@ -272,7 +282,7 @@ public final class Promotion {
         && state.now() == NodeState.DRAINING
         && drained
         && (!leads || gate.isClosed())) {
-      to(NodeState.FOLLOWER, "drained");
+      to(NodeState.FOLLOWER, "This member has finished stepping down.");
     }
   }
 
@@ -285,7 +295,7 @@ public final class Promotion {
   /** Ends the term and begins none any more. */
   public void close() {
     gate.close();
-    end("the node is being closed");
+    end("the daemon is shutting down");
   }
 
   /**
@@ -312,10 +322,11 @@ public final class Promotion {
     sinks.writeWhatIsDue();
     if (!verified && areServicesReady(now) && sinks.allWritten()) {
       verified = true;
+      String outcome = outcome(sinks.countNotRestored());
       if (state.now() == NodeState.WRITING) {
-        to(NodeState.VERIFIED, "every sink was written");
+        to(NodeState.VERIFIED, outcome);
       } else {
-        log.info("every sink was written");
+        log.info("{}", outcome);
         show(state.now());
       }
     }
@@ -325,8 +336,23 @@ public final class Promotion {
     boolean ingests = mayIngest && (verified || sinks.anyIngesting());
     NodeState next = ingests ? NodeState.INGESTING : rest;
     if (next != state.now()) {
-      to(next, ingests ? "sources are started" : gate.whyNot());
+      to(
+          next,
+          ingests
+              ? "This leader is now replicating its local changes."
+              : "This leader has paused the replication of its local changes, because "
+                  + gate.whyNot()
+                  + ".");
     }
+  }
+
+  private static String outcome(long notRestored) {
+    return notRestored == 0
+        ? "The promotion is complete."
+        : "The promotion has ended, but "
+            + notRestored
+            + (notRestored == 1 ? " record" : " records")
+            + " could not be restored on this host.";
   }
 
   /** They begin with the sinks: a Pound that is never written must not keep them from it. */

@@ -6,6 +6,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * The state that a promotion is in, and the steps that it may make from there. Changed on the
@@ -58,9 +59,13 @@ public final class PromotionState {
   void to(NodeState next, String why, Facts facts) {
     NodeState before = now();
     if (!isStep(before, next)) {
-      throw new IllegalStateException("no promotion goes from " + before + " to " + next);
+      throw new IllegalStateException(
+          "invalid promotion state change from " + before + " to " + next);
     }
-    log.info("{} -> {}: {}", before, next, why);
+    // These steps follow or precede another line at once, and tell an operator nothing new.
+    boolean minor =
+        next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
+    log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
     show(next, facts);
   }
 

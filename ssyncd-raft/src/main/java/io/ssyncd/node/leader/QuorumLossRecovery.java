@@ -139,7 +139,9 @@ public final class QuorumLossRecovery {
     if (!served && mayBeFirst && vip.get().holds() && contents.isNothing()) {
       served = true;
       first = true;
-      log.info("the cluster holds nothing, and traffic comes here: this node is to lead first");
+      log.info(
+          "The replicated state is empty and this member receives the traffic, so it will request"
+              + " leadership.");
     }
   }
 
@@ -165,7 +167,7 @@ public final class QuorumLossRecovery {
     first &= !view.leads();
     mayBeFirst = mayBeFirst && view.state() != NodeState.INGESTING && !leaderServes(status);
     if (first && contents.isSomething()) {
-      settled("the cluster holds records already");
+      settled("the cluster already holds records");
     }
     if (!status.quorum()) {
       backSince = null;
@@ -178,7 +180,7 @@ public final class QuorumLossRecovery {
       if (served) {
         backSince = backSince == null ? Long.valueOf(now) : backSince;
         if (isMerged(view, committed, now)) {
-          settled("this node leads, and what it learned alone is in the cluster");
+          settled("this member is the leader, and its local sessions are now replicated");
         } else {
           back(status, view.state(), now - backSince);
         }
@@ -219,9 +221,11 @@ public final class QuorumLossRecovery {
     first = false; // what it learns by now is news to the cluster, whatever that holds
     warning =
         WarningCatalogue.SERVED_ALONE.with(
-            "this node serves while no majority is in reach; what it learns meanwhile it brings to"
-                + " the cluster afterwards, if traffic still comes to it then");
-    log.warn("serving without a majority");
+            "This member is serving clients without a quorum. New sessions will be replicated when"
+                + " the quorum returns, if this member still receives the traffic.");
+    log.warn(
+        "This member is serving clients without a quorum. New sessions are not replicated until the"
+            + " quorum returns.");
   }
 
   /** A source begins with all that its process holds; one that has just begun has not said it. */
@@ -252,10 +256,14 @@ public final class QuorumLossRecovery {
       return;
     }
     if (!vip.get().here()) {
-      settled("traffic comes to another host by now: what this one learned alone is left to it");
+      settled(
+          "another host now receives the traffic, so the sessions created here without a quorum are"
+              + " not replicated");
     } else if (backFor >= GIVE_UP.toNanos()) {
-      settled("given up");
-      log.error("what this node learned alone is not in the cluster: it did not come to lead");
+      settled("the attempts timed out");
+      log.error(
+          "Sessions that this member created without a quorum were not replicated, because it could"
+              + " not become leader.");
     } else if (hasUncommittedChanges()
         && contents.isKnown()
         && isLedByAnother(status)
@@ -263,9 +271,9 @@ public final class QuorumLossRecovery {
       // Two that were apart may both hold the address; one of them has let go of it by now.
       warning =
           WarningCatalogue.SERVED_ALONE.with(
-              "this node served without a majority, and asks for leadership to bring what it"
-                  + " learned meanwhile");
-      transfers.ask(self, "traffic came here while no majority was in reach", pause);
+              "This member served clients without a quorum. It is requesting leadership to"
+                  + " replicate the sessions from that time.");
+      transfers.ask(self, "this member received traffic while there was no quorum", pause);
     }
   }
 
@@ -278,7 +286,7 @@ public final class QuorumLossRecovery {
     first = false;
     mayBeFirst = false;
     warning = null;
-    log.info("this node asks for leadership no more: {}", why);
+    log.info("This member has stopped requesting leadership: {}.", why);
   }
 
   private boolean mayTry(long now) {
@@ -301,7 +309,9 @@ public final class QuorumLossRecovery {
   private void writeLastKnown(WriteRequest request) {
     underWay++;
     if (tries++ == 0) {
-      log.warn("traffic comes here and no majority is in reach: writing what this node holds");
+      log.warn(
+          "There is no quorum, but this member receives traffic. Restoring records from the local"
+              + " replica.");
     }
     var unused =
         write
@@ -317,11 +327,18 @@ public final class QuorumLossRecovery {
     }
     notBefore = System.nanoTime() + retry.next().toNanos();
     if (report == null) {
-      log.error("what this node holds could not be written: unexpected error", error);
+      log.error(
+          "An internal error prevented the restore of records from the local replica.", error);
     } else if (tries == 1 || !failed) {
-      log.warn("written without a majority: {} {}", report.result(), report.errors());
+      log.warn(
+          "The restore from the local replica ended with result {}. Errors: {}",
+          report.result(),
+          report.errors());
     } else {
-      log.debug("written without a majority: {} {}", report.result(), report.errors());
+      log.debug(
+          "The restore from the local replica ended with result {}. Errors: {}",
+          report.result(),
+          report.errors());
     }
   }
 }

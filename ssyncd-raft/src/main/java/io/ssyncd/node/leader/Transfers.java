@@ -126,13 +126,13 @@ public final class Transfers {
     if (member == null) {
       Optional<String> best = successors.best();
       if (best.isEmpty()) {
-        return refused("no other member that could lead is in reach");
+        return refused("no other member that could become leader is reachable");
       }
       // If the VIP follows the leader, a member that serves less would hand leadership back after
       // an outage. Otherwise its proxy may be one that starts on promotion.
       MemberReadiness its = members.find(best.get()).map(Members.Known::readiness).orElse(own);
       if (draws && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
-        return refused(best.get() + " cannot serve (" + its.describe() + ")");
+        return refused(best.get() + " cannot serve clients (" + its.describe() + ")");
       }
       return services.transfer(raft, best.get());
     }
@@ -142,13 +142,15 @@ public final class Transfers {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(
               heir.isEmpty()
-                  ? "there is no member " + member
-                  : member + " is a witness and leads nobody"));
+                  ? "The cluster has no member named " + member + "."
+                  : member + " is a witness and cannot take over as leader."));
     }
     if (members.isOutOfService(member)) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
-              member + " is out of service: there, ssyncdctl maintenance off puts it back"));
+              member
+                  + " is in maintenance mode. Run ssyncdctl maintenance off on that member"
+                  + " first."));
     }
     return services.transfer(raft, member);
   }
@@ -173,10 +175,11 @@ public final class Transfers {
         warning =
             witness
                 ? WarningCatalogue.WITNESS_LEADS.with(
-                    "this witness leads, and no other member is in reach: nobody ingests")
+                    "This witness is the leader, and no balancer is reachable to take over. No"
+                        + " sessions are replicated.")
                 : WarningCatalogue.OUT_OF_SERVICE.with(
-                    "this node is out of service, and leads, for no other member that could is in"
-                        + " reach: nobody serves");
+                    "This member is in maintenance mode, but remains leader because no other"
+                        + " balancer is reachable. No member serves clients.");
       }
     }
   }
@@ -200,10 +203,11 @@ public final class Transfers {
     }
     warning =
         WarningCatalogue.VIP_ELSEWHERE.with(
-            "this node leads, but the address is not on this host: nothing is ingested; "
+            "This member is the leader but does not hold the VIP, so new sessions are not"
+                + " replicated. "
                 + (holder == null
-                    ? "no other member that could lead holds it"
-                    : holder + " holds it"));
+                    ? "No other eligible member holds the VIP."
+                    : holder + " holds the VIP."));
     if (holder != null
         && !handingOn
         && now - elsewhereSince >= holdDown.toNanos()
@@ -243,9 +247,9 @@ public final class Transfers {
     String successor = better;
     Warning found =
         WarningCatalogue.DEAF_LEADS.with(
-            "This member leads, but the Pound of "
+            "This member is the leader, but the Pound of "
                 + String.join(", ", farms)
-                + " reports no sessions, so none are replicated. "
+                + " sends no session events, so its sessions are not replicated. "
                 + (successor == null
                     ? "No other member is better prepared."
                     : successor + " will take over."));
@@ -261,7 +265,7 @@ public final class Transfers {
    */
   void ask(String self, String why, Duration pause) {
     if (!handingOn && System.nanoTime() - notBefore >= 0) {
-      log.info("asking for leadership: {}", why);
+      log.info("Requesting leadership because {}.", why);
       handOn(self, pause, askPause.next());
     }
   }
@@ -273,7 +277,7 @@ public final class Transfers {
   private void handOn(String heir, Duration pause, Duration pauseAfterNothing) {
     handingOn = true;
     notBefore = System.nanoTime() + pause.toNanos();
-    log.info("handing leadership to {}", heir);
+    log.info("Handing leadership over to {}.", heir);
     var unused =
         raft.transfer(heir)
             .whenComplete(
@@ -285,7 +289,8 @@ public final class Transfers {
                             askPause.reset();
                           } else {
                             notBefore = System.nanoTime() + pauseAfterNothing.toNanos();
-                            log.warn("{} did not take the lead: {}", heir, error.toString());
+                            log.warn(
+                                "The leadership transfer to {} failed: {}", heir, error.toString());
                           }
                         }));
   }

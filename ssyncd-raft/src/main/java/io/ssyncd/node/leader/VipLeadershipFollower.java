@@ -53,13 +53,13 @@ public final class VipLeadershipFollower {
     warning =
         holdDown.flaps()
             ? WarningCatalogue.VIP_FLAPS.with(
-                "the address comes to this host and leaves it again and again; leadership follows"
-                    + " only when it has stayed for "
+                "The VIP keeps moving to and from this host. Leadership follows only after the VIP"
+                    + " has stayed for "
                     + pause.toMillis()
-                    + " ms; keepalived's log says why")
+                    + " ms.")
             : null;
     if (follows && holdDown.isFollowed(now) && isLedByAnother(status)) {
-      transfers.ask(self, "the address is here", pause);
+      transfers.ask(self, "this member holds the VIP", pause);
     }
   }
 

@@ -51,7 +51,9 @@ public final class NodeEnd {
           }
         });
     if (!await(committed, LEAVE)) {
-      log.warn("not everything that the sources have said is known to be committed");
+      log.warn(
+          "Shutting down before all local changes were confirmed as committed. The latest sessions"
+              + " may not be replicated.");
     }
     CompletableFuture<Void> ended = new CompletableFuture<>();
     loop.execute(
@@ -112,7 +114,9 @@ public final class NodeEnd {
     parts.threads.close();
     parts.traffic.close();
     if (!parts.threads.keep().awaitEnd(LEAVE)) {
-      log.warn("what this node keeps is still being written while its directory is let go of");
+      log.warn(
+          "Releasing the data directory during shutdown although a write to it is still in"
+              + " progress.");
     }
     parts.directory.close();
   }
@@ -128,7 +132,7 @@ public final class NodeEnd {
               var unused = parts.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
     if (!await(closed, CLOSE)) {
-      log.warn("not all feeds could be closed in order");
+      log.warn("Replication of some farms or tables did not stop cleanly during shutdown.");
     }
   }
 
@@ -145,7 +149,9 @@ public final class NodeEnd {
               told.complete(null);
             });
     if (!await(told, LEAVE)) {
-      log.warn("keepalived's file could not be reset in time");
+      log.warn(
+          "The track file could not be reset before shutdown, so keepalived may see an outdated"
+              + " value.");
     }
   }
 

@@ -87,7 +87,7 @@ public final class NodeTicks {
         .node()
         .execute(
             () -> {
-              log.info("{} in term {}", role, term);
+              log.debug("This member's Raft role is {} in term {}.", role, term);
               parts.promotion.role(role, term);
               tick();
             });
@@ -102,7 +102,7 @@ public final class NodeTicks {
         .node()
         .execute(
             () -> {
-              log.error("the log has halted: {}", reason);
+              log.error("The Raft log has halted, so this member no longer replicates: {}", reason);
               parts.promotion.role(Role.INACTIVE, 0);
             });
   }
@@ -288,7 +288,9 @@ public final class NodeTicks {
             .collect(Collectors.joining("; "));
     if (!now.equals(standing)) {
       standing = now;
-      log.warn("{}", now.isEmpty() ? "the members are those of the configuration file" : now);
+      log.warn(
+          "{}",
+          now.isEmpty() ? "The configuration file now matches the cluster's membership." : now);
     }
   }
 }

@@ -84,11 +84,11 @@ final class StallWatch {
     stalled = missed.incrementAndGet() > maxMissed;
     if (stalled && !before) {
       log.error(
-          "The node thread has made no progress for {} ms. This member is not ready. Restart the"
-              + " daemon if it does not recover.",
+          "The daemon's main loop has made no progress for {} ms, so this member is not ready."
+              + " Restart the daemon if it does not recover.",
           INTERVAL.toMillis() * maxMissed);
     } else if (before && !stalled) {
-      log.info("The node thread is running again.");
+      log.info("The daemon's main loop is running again.");
     }
     if (stalled) {
       parts.announcer.publishStalled();
@@ -108,7 +108,7 @@ final class StallWatch {
 
   /** A stuck leader serves no farm for long, so a member that serves any farm is better. */
   private boolean canServe(MemberReadiness member) {
-    Readiness stuck = Readiness.unavailable("its main loop is not running");
+    Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return Ranking.servesMore(member, parts.readiness.own().with(MemberReadiness.DAEMON, stuck));
   }
 

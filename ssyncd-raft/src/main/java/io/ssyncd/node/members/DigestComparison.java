@@ -144,14 +144,14 @@ final class DigestComparison {
         byDigest.values().stream()
             .map(names -> String.join(", ", names))
             .sorted()
-            .collect(Collectors.joining(" against "));
+            .collect(Collectors.joining(" versus "));
     String where =
         report.scopes().stream()
             .filter(s -> s.members().stream().anyMatch(m -> m.result() == Result.DIFFERS))
             .map(s -> s.scope().toString())
             .limit(5)
             .collect(Collectors.joining(", "));
-    return who + (where.isEmpty() ? "" : "; in " + where);
+    return who + (where.isEmpty() ? "" : ", in " + where);
   }
 
   /** Whether that member holds something else than most. */

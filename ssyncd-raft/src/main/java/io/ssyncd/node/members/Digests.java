@@ -103,10 +103,11 @@ public final class Digests {
   public static @Nullable Warning warning(DigestReport report) {
     return report.differs()
         ? WarningCatalogue.DIGEST_DIFFERS.with(
-            "members hold different tables at index "
+            "The replicated state differs between members at log index "
                 + report.index()
                 + ": "
-                + DigestComparison.difference(report))
+                + DigestComparison.difference(report)
+                + ".")
         : null;
   }
 
@@ -127,7 +128,9 @@ public final class Digests {
                         () -> {
                           proposing = false;
                           if (error != null) {
-                            log.debug("no mark: {}", error.toString());
+                            log.debug(
+                                "The periodic digest comparison could not start: {}",
+                                error.toString());
                           }
                         }));
   }
@@ -147,9 +150,15 @@ public final class Digests {
       shown = now;
     }
     if (now.differs() && !before.differs()) {
-      log.error("tables differ at index {}: {}", now.index(), DigestComparison.difference(now));
+      log.error(
+          "The replicated state differs between members at log index {}: {}. Run ssyncdctl diff to"
+              + " list the records.",
+          now.index(),
+          DigestComparison.difference(now));
     } else if (before.differs() && !shown.differs()) {
-      log.info("tables do not differ at index {}", now.index());
+      log.info(
+          "The replicated state is identical on the compared members at log index {}.",
+          now.index());
     }
     return shown;
   }
@@ -191,7 +200,9 @@ public final class Digests {
   private static LogUnavailableException unavailable(Throwable cause) {
     return cause instanceof LogUnavailableException known
         ? known
-        : new LogUnavailableException("no mark in the log: " + Cause.text(cause), cause);
+        : new LogUnavailableException(
+            "The digest request could not be committed to the Raft log: " + Cause.text(cause),
+            cause);
   }
 
   private void await(long index, long untilNanos, CompletableFuture<DigestReport> done) {

@@ -74,14 +74,16 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
     problems.forEach(
         (name, problem) -> {
           if (name.equals(VIP)) {
-            subjects.put(MemberReadiness.VIP, Readiness.unavailable("keepalived refuses the VIP"));
+            subjects.put(
+                MemberReadiness.VIP, Readiness.unavailable("keepalived would not take the VIP"));
           } else if (name.equals(MAINTENANCE)) {
             subjects.put(
                 MemberReadiness.MAINTENANCE,
-                Readiness.unavailable("an operator has taken it out of service"));
+                Readiness.unavailable("the member is in maintenance mode"));
           } else if (name.startsWith(OTHER_PREFIX)) {
             subjects.put(
-                name.substring(OTHER_PREFIX.length()), Readiness.unavailable("it cannot go live"));
+                name.substring(OTHER_PREFIX.length()),
+                Readiness.unavailable("the member cannot activate its copy"));
           } else {
             subjects.put(FARM_PREFIX + name, ofFarm(problem));
           }
@@ -91,9 +93,9 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
 
   private static Readiness ofFarm(Problem problem) {
     return switch (problem) {
-      case AWAY -> Readiness.unavailable("its proxy is not reachable");
-      case DEAF -> Readiness.notReplicating("its proxy reports no sessions");
-      case UNPREPARED -> Readiness.notReady("its proxy would refuse sessions");
+      case AWAY -> Readiness.unavailable("Pound is not reachable");
+      case DEAF -> Readiness.notReplicating("Pound sends no session events");
+      case UNPREPARED -> Readiness.notReady("Pound would refuse the replicated sessions");
     };
   }
 

@@ -27,7 +27,7 @@ public final class MemberDifferences {
     for (Map.Entry<String, MemberAddress> named : config.members().entrySet()) {
       LogMember member = real.remove(named.getKey());
       if (member == null) {
-        all.add(named.getKey() + " is named there and is no member");
+        all.add(named.getKey() + " is in the file but is not a member");
       } else {
         compare(named.getValue(), member, all);
       }
@@ -36,28 +36,35 @@ public final class MemberDifferences {
         .forEach(
             member ->
                 all.add(
-                    member.name()
+                    "member "
+                        + member.name()
                         + " at "
                         + member.address()
-                        + " is a member and not named there"));
+                        + " is missing from the file"));
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(
             WarningCatalogue.MEMBERS_DIFFER.with(
-                "the cluster's members are not those of this node's configuration file: "
-                    + String.join("; ", all)));
+                "The configuration file does not match the cluster's membership: "
+                    + String.join("; ", all)
+                    + "."));
   }
 
   private static void compare(MemberAddress named, LogMember member, List<String> all) {
     if (!named.text().equals(member.address())) {
-      all.add(member.name() + " is at " + member.address() + ", there at " + named.text());
+      all.add(
+          member.name()
+              + " has the address "
+              + member.address()
+              + ", but the file says "
+              + named.text());
     }
     if (named.witness() != member.witness()) {
       all.add(
           member.name()
               + (member.witness()
-                  ? " is a witness, there it is none"
-                  : " is no witness, there it is one"));
+                  ? " is a witness, but the file lists it as a balancer"
+                  : " is a balancer, but the file lists it as a witness"));
     }
   }
 }

@@ -42,10 +42,10 @@ record MemberWarnings(
                 member.name()
                     + " at "
                     + member.address()
-                    + " does not answer"
+                    + " is unreachable"
                     + Optional.ofNullable(failure.apply(member.name()))
                         .map(why -> ": " + why)
-                        .orElse("; this daemon's log says why"),
+                        .orElse(". This daemon's log gives the cause."),
                 WarningField.MEMBER.is(member.name())));
       } else if (Members.behind(member)) {
         all.add(
@@ -53,21 +53,22 @@ record MemberWarnings(
                 member.name()
                     + " is "
                     + member.lagEntries()
-                    + " entries and "
+                    + " log entries and "
                     + member.lagMs()
-                    + " ms behind",
+                    + " ms behind the leader.",
                 WarningField.MEMBER.is(member.name())));
       }
       Double offset = member.clockOffsetMs();
       if (offset != null && Math.abs(offset) > Members.ms(clockLimit)) {
         all.add(
             WarningCatalogue.CLOCK_OFFSET.with(
-                "the clock of "
+                "The clock of "
                     + member.name()
                     + " is "
-                    + Math.round(offset)
-                    + " ms ahead of this host's. The times of records are corrected by this"
-                    + " estimate.",
+                    + Math.abs(Math.round(offset))
+                    + " ms "
+                    + (offset > 0 ? "ahead of" : "behind")
+                    + " this host's clock. Record timestamps are corrected by this estimate.",
                 WarningField.MEMBER.is(member.name())));
       }
     }
@@ -107,11 +108,11 @@ record MemberWarnings(
             known ->
                 WarningCatalogue.OUT_OF_SERVICE.with(
                     known.member().name()
-                        + " is out of service for maintenance: "
+                        + " is in maintenance mode. "
                         + (leads(known, members)
-                            ? "it leads, for nobody else can, and nobody serves"
-                            : "it keeps up with the others, and neither leads nor has the"
-                                + " address"),
+                            ? "It is the leader only because no other member can lead, so no member"
+                                + " serves clients."
+                            : "It still replicates, but will not become leader or take the VIP."),
                     WarningField.SUBJECT.is("maintenance"),
                     WarningField.MEMBER.is(known.member().name())));
   }
@@ -130,12 +131,12 @@ record MemberWarnings(
         .map(
             known ->
                 WarningCatalogue.MEMBER_UNPREPARED.with(
-                    known.member().name()
-                        + " would refuse sessions of "
+                    "After a failover to "
+                        + known.member().name()
+                        + ", its Pound would refuse the sessions of "
                         + String.join(", ", known.health().farms(FarmHealth.Problem.UNPREPARED))
-                        + " if it took over now, and their clients would get new backends: mostly"
-                        + " a restart of that Pound mends it, while another member serves; its own"
-                        + " status says why",
+                        + ", and those clients would get new backends. Restarting that Pound"
+                        + " usually fixes this.",
                     WarningField.MEMBER.is(known.member().name())));
   }
 
@@ -162,9 +163,9 @@ record MemberWarnings(
         ? Optional.empty()
         : Optional.of(
             WarningCatalogue.VIP_TWICE.with(
-                "the address is on more than one host, "
+                "More than one host holds the VIP: "
                     + String.join(" and ", holders)
-                    + ". Clients may reach either host."));
+                    + ". Clients may reach any of them."));
   }
 
   private List<Warning> configurations() {
@@ -188,14 +189,15 @@ record MemberWarnings(
           if (digests.size() > 1) {
             all.add(
                 WarningCatalogue.CONFIGURATION_DIFFERS.with(
-                    "the configuration of farm "
+                    "The pound.cfg of farm "
                         + farm
-                        + " is not the same on all members: "
+                        + " differs between members: "
                         + digests.values().stream()
                             .map(names -> String.join(", ", names))
                             .sorted()
-                            .reduce((a, b) -> a + " against " + b)
-                            .orElse(""),
+                            .reduce((a, b) -> a + " versus " + b)
+                            .orElse("")
+                        + ".",
                     WarningField.SUBJECT.is(Subjects.of(Feed.farm(farm)))));
           }
         });

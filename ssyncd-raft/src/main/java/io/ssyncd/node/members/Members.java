@@ -64,7 +64,8 @@ public final class Members {
         MemberReadiness.of(
             Map.of(
                 MemberReadiness.DAEMON,
-                Readiness.catchingUp("it has not reported its state yet", 0, Duration.ZERO)));
+                Readiness.catchingUp(
+                    "the member has not reported its state yet", 0, Duration.ZERO)));
 
     static Known of(LogMember member) {
       return new Known(member, NoticeCodec.decode(member.notice()));
@@ -209,7 +210,9 @@ public final class Members {
     }
     Readiness late =
         Readiness.catchingUp(
-            "it applies the log " + lagMs + " ms late", 0, Duration.ofMillis(lagMs));
+            "the member applies the Raft log " + lagMs + " ms after the leader",
+            0,
+            Duration.ofMillis(lagMs));
     return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worse(late));
   }
 

@@ -57,7 +57,8 @@ final class ReadinessCodec {
     List<Readiness> omitted =
         subjects.stream().skip(next).map(readiness::get).filter(Readiness::isProblem).toList();
     if (!omitted.isEmpty()) {
-      String reason = omitted.size() + " more have problems; run ssyncdctl status on that member";
+      String reason =
+          omitted.size() + " more checks failed; run ssyncdctl status on that member to list them";
       put(to, OVERFLOW, new Readiness(omitted.get(0).impact(), reason, 0, Duration.ZERO, false));
     }
     return Arrays.copyOf(to.array(), to.position());

@@ -108,13 +108,12 @@ public final class UpgradeGate implements Proposer.Gate {
       if (!isOpen(form)) {
         String why =
             Kind.isCode(form)
-                ? "records of "
-                    + Kind.ofCode(form).word()
-                    + " can be had once every member reads them"
-                : "every member needs this release first, and the same sections in its"
-                    + " configuration";
+                ? Kind.ofCode(form).word()
+                    + " records cannot be replicated until every member supports them"
+                : "This operation requires every member to run this release with the same"
+                    + " configuration sections";
         throw new LogUnavailableException(
-            why + "; waiting for " + String.join(", ", members.notReading(form)));
+            why + ". Waiting for: " + String.join(", ", members.notReading(form)) + ".");
       }
     }
   }

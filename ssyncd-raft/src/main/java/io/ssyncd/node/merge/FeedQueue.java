@@ -66,8 +66,8 @@ final class FeedQueue implements Standby.Queue {
   private void warnUnless(boolean queued) {
     if (!queued && overflowing.compareAndSet(false, true)) {
       log.warn(
-          "{}: The queue of sessions for the leader is full. Further new sessions stay on this"
-              + " balancer until it leads or their clients return.",
+          "{}: The queue of sessions to forward to the leader is full. Further new sessions are not"
+              + " replicated until this member becomes leader or their clients return.",
           local.feed());
     }
   }
@@ -154,7 +154,8 @@ final class FeedQueue implements Standby.Queue {
     return List.of(
         Figure.counter(
             "sessions_forwarded",
-            "Sessions that this member collected while not ingesting and a leader acknowledged.",
+            "Sessions created on this member while it was not ingesting, and then accepted by the"
+                + " leader.",
             forwarded.get()),
         Figure.counter(
             "sessions_without_vip",

@@ -44,12 +44,14 @@ public final class ClusterServices {
    */
   public ClusterServices(List<ClusterService> all) {
     if (all.size() > MOST) {
-      throw new IllegalArgumentException(all.size() + " services; a node has at most " + MOST);
+      throw new IllegalArgumentException(
+          all.size() + " cluster services are registered, but the limit is " + MOST);
     }
     for (ClusterService service : all) {
       int code = service.code();
       if (code < EntryCodec.FIRST_SERVICE || code > 255 || services.put(code, service) != null) {
-        throw new IllegalArgumentException("a service needs a code of its own, not " + code);
+        throw new IllegalArgumentException(
+            "the cluster service code " + code + " is invalid or already in use");
       }
     }
   }
@@ -140,7 +142,7 @@ public final class ClusterServices {
   }
 
   private static void failed(ClusterService service, Throwable error) {
-    log.error("service {} is not ready to be led by this node", service.code(), error);
+    log.error("Cluster service {} failed to start on this new leader.", service.code(), error);
   }
 
   /** Of one service. */
@@ -182,7 +184,10 @@ public final class ClusterServices {
     @Override
     public void publish(Bytes notice) {
       if (notice.length() > MAX_NOTICE_BYTES) {
-        throw new IllegalArgumentException("a notice of " + notice.length() + " bytes");
+        throw new IllegalArgumentException(
+            "a cluster service's status message of "
+                + notice.length()
+                + " bytes exceeds the size limit");
       }
       notices.put(code, notice);
     }

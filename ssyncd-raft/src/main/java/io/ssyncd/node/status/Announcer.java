@@ -104,7 +104,8 @@ public final class Announcer {
     MemberReadiness readiness =
         notice
             .readiness()
-            .with(MemberReadiness.DAEMON, Readiness.unavailable("its main loop is not running"));
+            .with(
+                MemberReadiness.DAEMON, Readiness.unavailable("the daemon's main loop is stalled"));
     publish(
         new Notice(
             notice.appliedIndex(),

@@ -84,7 +84,8 @@ public final class Changes {
       try {
         listener.changed(change);
       } catch (RuntimeException e) {
-        log.error("{} failed on {} with an unexpected error", listener, change.what(), e);
+        log.error(
+            "Internal error in {} while it handled the event \"{}\".", listener, change.what(), e);
       }
     }
   }

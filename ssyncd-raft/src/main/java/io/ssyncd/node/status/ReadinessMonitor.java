@@ -73,7 +73,8 @@ public final class ReadinessMonitor {
     MemberReadiness first =
         MemberReadiness.of(
             Map.of(
-                MemberReadiness.DAEMON, Readiness.catchingUp("it is starting", 0, Duration.ZERO)));
+                MemberReadiness.DAEMON,
+                Readiness.catchingUp("the daemon is starting", 0, Duration.ZERO)));
     this.result = new Result(first, first, System.nanoTime());
   }
 
@@ -93,7 +94,7 @@ public final class ReadinessMonitor {
     return System.nanoTime() - last.atNanos() < MAX_AGE.toNanos()
         ? last.reported()
         : last.reported()
-            .with(MemberReadiness.DAEMON, Readiness.notReady("its main loop is not running"));
+            .with(MemberReadiness.DAEMON, Readiness.notReady("the daemon's main loop is stalled"));
   }
 
   /** Computes the readiness again. Call it several times a second. */
@@ -113,7 +114,7 @@ public final class ReadinessMonitor {
       if (inputs.outOfService().getAsBoolean()) {
         subjects.put(
             MemberReadiness.MAINTENANCE,
-            Readiness.unavailable("an operator has taken it out of service"));
+            Readiness.unavailable("the member is in maintenance mode"));
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
@@ -158,7 +159,7 @@ public final class ReadinessMonitor {
           part.getValue() ? Optional.empty() : inputs.members().findReferenceMember(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
-            "it lacks %s, which %s has".formatted(part.getKey(), other.get()));
+            part.getKey() + " exists on " + other.get() + " but is missing on this member");
       }
     }
     return Readiness.READY;
@@ -173,11 +174,11 @@ public final class ReadinessMonitor {
             .filter(name -> !name.equals(config.name()))
             .toList();
     if (!unreachable.isEmpty()) {
-      return Readiness.unavailable("it cannot reach " + String.join(", ", unreachable));
+      return Readiness.unavailable("the member cannot reach " + String.join(", ", unreachable));
     }
     return inputs.raft().status().quorum()
         ? Readiness.READY
-        : Readiness.unavailable("it is not in contact with a leader that has a quorum");
+        : Readiness.unavailable("the member has no contact with a leader that has a quorum");
   }
 
   /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */
@@ -196,21 +197,26 @@ public final class ReadinessMonitor {
     return records == 0 || !leaderMerges
         ? Readiness.READY
         : Readiness.catchingUp(
-            "sessions that were created on a standby are being merged", records, Duration.ZERO);
+            "sessions that were created on a standby are still being merged into the replicated"
+                + " state",
+            records,
+            Duration.ZERO);
   }
 
   /** Reports a leader whose new sessions do not reach the standbys. */
   private Readiness ingest() {
     if (config.witness()) {
-      return Readiness.notReplicating("it is a witness and leads");
+      return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }
     if (!inputs.vip().get().here()) {
-      return Readiness.notReplicating("it leads, but it does not hold the VIP");
+      return Readiness.notReplicating("the member is the leader but does not hold the VIP");
     }
     for (Kind kind : Kind.values()) {
       if (inputs.limits().full(kind)) {
         return Readiness.notReplicating(
-            "the " + kind.word() + " table is full, so new records are dropped");
+            "the limit on "
+                + kind.word()
+                + " records is reached, so new records are not replicated");
       }
     }
     return Readiness.READY;

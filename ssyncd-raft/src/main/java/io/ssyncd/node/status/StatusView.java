@@ -211,13 +211,13 @@ public final class StatusView {
       if (limits.full(kind)) {
         warnings.add(
             WarningCatalogue.TABLE_FULL.with(
-                "the bound of "
+                "The limit of "
                     + limits.most(kind)
                     + " "
                     + kind.word()
-                    + " records is reached; "
+                    + " records is reached. "
                     + limits.dropped(kind)
-                    + " new ones were not kept"));
+                    + " new records were not replicated."));
       }
     }
     for (LocalFeed local : feeds.all()) {
@@ -236,21 +236,24 @@ public final class StatusView {
   /** Until a majority was there once a node holds nothing that it could write. */
   private String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
     if (log.commitIndex() == 0) {
-      return "a majority of the members has yet to start, and to agree on a leader";
+      return "The cluster has not formed yet. A majority of the members must start and elect a"
+          + " leader.";
     }
     String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
     if (Members.majorityAnswers(all)
         && (log.leader() == null
             || raft.warnings().stream().anyMatch(warning -> warning.code().equals(blocked)))) {
-      return "A majority responds, but this member hears no leader and commits nothing. If that"
-          + " lasts, check that every member can connect to this one at "
+      return "A majority of the members is reachable, but this member has no contact with a leader"
+          + " and cannot commit changes. If this persists, check that every member can"
+          + " connect to "
           + config.log().self().text()
           + ".";
     }
     return (Members.majorityAnswers(all)
-            ? "a majority answers, and still nothing is committed: are hosts or disks slow?"
-            : "no majority is in reach: nothing is committed;")
-        + " ssyncdctl write all --last-known writes what this node holds";
+            ? "A majority of the members is reachable, but no changes are being committed. Check"
+                + " for slow hosts or disks."
+            : "A majority of the members is unreachable, so no changes can be committed.")
+        + " To restore sessions from the local replica, run ssyncdctl write all --last-known.";
   }
 
   private void twoNodes(List<Warning> warnings) {
@@ -259,8 +262,8 @@ public final class StatusView {
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
           WarningCatalogue.TWO_NODES.with(
-              "two nodes: when one is gone nothing is committed; a witness on a third host cures"
-                  + " that"));
+              "The cluster has only two voters, so it loses its quorum if either fails. Add a"
+                  + " witness on a third host."));
     }
   }
 
@@ -271,11 +274,11 @@ public final class StatusView {
       String missing = feeds.unfinished();
       warnings.add(
           WarningCatalogue.PROMOTION_LATE.with(
-              "this node leads since "
+              "This member became leader "
                   + age / 1_000_000_000
-                  + " s, but not all its sinks are written"
+                  + " s ago and is still restoring records"
                   + (missing == null ? "" : " (" + missing + ")")
-                  + "; the others are served"));
+                  + ". Farms that are already restored are being served."));
     }
   }
 }

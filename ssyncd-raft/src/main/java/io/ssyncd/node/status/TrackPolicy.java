@@ -59,10 +59,10 @@ public final class TrackPolicy {
       boolean awaited,
       long nowNanos) {
     if (witness) {
-      return new Told(TrackFile.NOT_READY, "a witness serves nobody");
+      return new Told(TrackFile.NOT_READY, "a witness does not serve clients");
     }
     if (outOfService.getAsBoolean()) {
-      return new Told(TrackFile.KEEP_AWAY, "an operator took this node out of service");
+      return new Told(TrackFile.KEEP_AWAY, "this member is in maintenance mode");
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
@@ -73,19 +73,27 @@ public final class TrackPolicy {
     boolean alone = !status.quorum();
     aloneSince = !alone ? null : aloneSince == null ? Long.valueOf(nowNanos) : aloneSince;
     if (alone && wrote) {
-      return new Told(TrackFile.DEGRADED, "no majority; the sinks hold what this node knew last");
+      return new Told(
+          TrackFile.DEGRADED,
+          "there is no quorum, but records were restored from the local replica");
     }
     if (uncommitted && !view.verified()) {
       // The address is here, and so are the newest sessions.
-      return new Told(TrackFile.DEGRADED, "it served without a majority and is to lead");
+      return new Told(
+          TrackFile.DEGRADED,
+          "this member served clients without a quorum and is waiting to become leader");
     }
     if (view.leads()) {
       return leading(view, awaited, nowNanos);
     }
     boolean waited = aloneSince != null && nowNanos - aloneSince >= deadline.toNanos();
     return waited
-        ? new Told(TrackFile.NOT_READY, "no majority for longer than promotion.deadline")
-        : notReady(alone ? "no majority, and nothing was written" : "another member leads");
+        ? new Told(
+            TrackFile.NOT_READY, "there has been no quorum for longer than promotion.deadline")
+        : notReady(
+            alone
+                ? "there is no quorum, and no records were restored"
+                : "another member is the leader");
   }
 
   /** How this member's readiness compares with that of the best other member. */
@@ -120,15 +128,15 @@ public final class TrackPolicy {
     if (now.value() == TrackFile.READY) {
       told =
           yielding && !isLate(view, nowNanos)
-              ? notReady("another member is to lead; " + problems)
-              : new Told(TrackFile.DEGRADED, "not ready; " + problems);
+              ? notReady("leadership is about to move to another member; " + problems)
+              : new Told(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
     // With the strict gate, the followers are in FAULT, so a lower value would help none of them.
     if (gate == NodeConfig.Gate.STRICT || told.value() < TrackFile.NOT_READY) {
       return told;
     }
     if (rank == Rank.OUTDONE) {
-      return new Told(TrackFile.OUTDONE, "another member can serve more; " + problems);
+      return new Told(TrackFile.OUTDONE, "another member can serve more clients; " + problems);
     }
     return rank == Rank.BEHIND && told.value() == TrackFile.NOT_READY
         ? new Told(TrackFile.BEHIND, "another member is better prepared; " + problems)
@@ -145,7 +153,7 @@ public final class TrackPolicy {
     if (who == null || now.value() <= TrackFile.NOT_READY) {
       return now;
     }
-    String why = "the cluster holds nothing yet, and " + who;
+    String why = "the replicated state is still empty, and " + who;
     return isLate(view, nowNanos) ? new Told(TrackFile.NOT_READY, why) : notReady(why);
   }
 
@@ -161,19 +169,20 @@ public final class TrackPolicy {
   private Told leading(PromotionState.View view, boolean awaited, long nowNanos) {
     boolean late = isLate(view, nowNanos);
     if (view.verified() && (late || !awaited)) {
-      return new Told(TrackFile.READY, "every sink was written");
+      return new Told(TrackFile.READY, "this member is the leader and has finished its promotion");
     }
     if (late) {
       return new Told(
-          TrackFile.DEGRADED, "promotion.deadline passed, but not every sink is written");
+          TrackFile.DEGRADED,
+          "promotion.deadline has passed, and records are still being restored");
     }
     if (view.verified()) {
-      return notReady("a member that served without a majority is to lead");
+      return notReady("a member that served clients without a quorum is about to become leader");
     }
     return notReady(
         view.state() == NodeState.DRAINING
-            ? "its leadership is over"
-            : "the sinks are being written");
+            ? "this member is no longer the leader"
+            : "records are being restored");
   }
 
   private Told notReady(String why) {

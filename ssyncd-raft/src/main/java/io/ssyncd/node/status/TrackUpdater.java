@@ -64,7 +64,8 @@ public final class TrackUpdater {
   private volatile boolean holding;
   private volatile boolean stalled;
   private final @Nullable TrackFile track;
-  private volatile TrackPolicy.Told told = new TrackPolicy.Told(TrackFile.NOT_READY, "it starts");
+  private volatile TrackPolicy.Told told =
+      new TrackPolicy.Told(TrackFile.NOT_READY, "the daemon is starting");
 
   public TrackUpdater(
       NodeConfig config,
@@ -137,9 +138,11 @@ public final class TrackUpdater {
     try {
       write.get(FIRST_MOST.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
-      log.warn("the track file was not written within {} ms", FIRST_MOST.toMillis());
+      log.warn(
+          "The track file was not written within {} ms of startup. Check its disk.",
+          FIRST_MOST.toMillis());
     } catch (ExecutionException e) {
-      log.error("the track file was not written: unexpected error", e);
+      log.error("An internal error prevented the track file from being written.", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -182,7 +185,7 @@ public final class TrackUpdater {
     TrackPolicy.Told before = told;
     told = now;
     if (track != null && now.value() != before.value()) {
-      log.info("track file: {}, {}", now.value(), now.why());
+      log.info("The track file value for keepalived is now {}: {}.", now.value(), now.why());
       writer.execute(this::write);
     }
   }
@@ -207,7 +210,8 @@ public final class TrackUpdater {
       holding = false;
       if (leadershipReturn.isPending(view, vip)) {
         return new TrackPolicy.Told(
-            TrackFile.STANDING_BY, "just elected; the holder of the VIP may still be healthy");
+            TrackFile.STANDING_BY,
+            "this member was just elected, and the VIP holder may still be healthy");
       }
       hold.serving();
       return own;
@@ -271,11 +275,11 @@ public final class TrackUpdater {
       return null;
     }
     if (members.anyServedAlone()) {
-      return "the member that traffic comes to is to lead first";
+      return "the member that receives the traffic must become leader first";
     }
     List<String> silent = members.neverHeard();
     if (!silent.isEmpty()) {
-      return String.join(", ", silent) + " may serve clients: nothing was heard from there";
+      return String.join(", ", silent) + " may be serving clients but has never been reachable";
     }
     return raft.status().quorum() ? null : "without a quorum, the serving member is unknown";
   }
@@ -283,11 +287,12 @@ public final class TrackUpdater {
   private @Nullable String whatIsNotKnownToBeWell() {
     String left = unwritten.text();
     if (left != null) {
-      return "for " + left;
+      return "this member does not restore " + left;
     }
     return traffic.vip().isKnown() || !table.counts().isEmpty()
         ? null
-        : "the cluster is empty, and without promotion.vip, the serving member is unknown";
+        : "the replicated state is empty, and the serving member is unknown because promotion.vip"
+            + " is not set";
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */
@@ -298,7 +303,7 @@ public final class TrackUpdater {
   /** Returns whether this member can attract the VIP through its track file. */
   public Readiness readiness() {
     return drawsVip && warning() != null
-        ? Readiness.unavailable("its track file cannot be written")
+        ? Readiness.unavailable("the track file for keepalived cannot be written")
         : Readiness.READY;
   }
 

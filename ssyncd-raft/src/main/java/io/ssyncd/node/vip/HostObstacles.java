@@ -60,7 +60,7 @@ final class HostObstacles {
       }
     }
     if (hung) {
-      return "keepalived hangs: it does not read the VRRP advertisements that arrive";
+      return "keepalived is hung and does not read incoming VRRP advertisements";
     }
     return expectsKeepalived && !running ? Refusal.NOT_RUNNING : null;
   }

@@ -109,11 +109,11 @@ final class NotifyFifo implements AutoCloseable {
       try (FileChannel channel = open()) {
         read(channel);
       } catch (ClosedChannelException e) {
-        log.debug("{} is no longer the FIFO that was read", file);
+        log.debug("The FIFO {} was replaced and will be reopened.", file);
       } catch (IOException e) {
         complain(e);
       } catch (RuntimeException e) {
-        log.error("a line of {} failed with an unexpected error", file, e);
+        log.error("Internal error while processing a keepalived notification from {}.", file, e);
       }
       pause();
     }
@@ -127,11 +127,11 @@ final class NotifyFifo implements AutoCloseable {
     }
     Optional<String> foreign = Strangers.link(file);
     if (foreign.isPresent()) {
-      throw new IOException("it is " + foreign.get());
+      throw new IOException("the path is " + foreign.get());
     }
     int mode = (Integer) Files.getAttribute(file, "unix:mode");
     if ((mode & KIND) != FIFO) {
-      throw new IOException("it is no FIFO");
+      throw new IOException("the path is not a FIFO");
     }
     FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
     synchronized (this) {
@@ -142,7 +142,7 @@ final class NotifyFifo implements AutoCloseable {
       open = channel;
       openKey = key;
     }
-    log.info("{} is read", file);
+    log.info("Reading keepalived notifications from {}.", file);
     warning = null;
     return channel;
   }
@@ -154,7 +154,7 @@ final class NotifyFifo implements AutoCloseable {
       lines.accept(bytes.flip());
       bytes.clear();
     }
-    throw new IOException("it has an end, as no FIFO has");
+    throw new IOException("the file ended unexpectedly, so it is not a FIFO");
   }
 
   /** What tells the file from any other; null if it is not there. */
@@ -169,10 +169,12 @@ final class NotifyFifo implements AutoCloseable {
   private void complain(IOException e) {
     String what =
         e instanceof NoSuchFileException
-            ? "it is missing; keepalived makes it at its start, if vrrp_notify_fifo names it"
+            ? "the FIFO does not exist; keepalived creates it at startup if vrrp_notify_fifo is set"
+                + " to this path"
             : String.valueOf(e.getMessage());
     Warning found =
-        WarningCatalogue.NOTIFY_FIFO.with("keepalived is not heard by " + file + ": " + what);
+        WarningCatalogue.NOTIFY_FIFO.with(
+            "keepalived notifications cannot be read from " + file + ": " + what + ".");
     if (!found.equals(warning)) {
       log.warn("{}", found.text());
     }
@@ -202,7 +204,7 @@ final class NotifyFifo implements AutoCloseable {
     try {
       channel.close();
     } catch (IOException e) {
-      log.debug("{} did not close in order", file, e);
+      log.debug("Cannot close {}.", file, e);
     }
   }
 }

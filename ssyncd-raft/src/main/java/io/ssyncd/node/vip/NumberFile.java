@@ -24,7 +24,8 @@ final class NumberFile {
   /** Replaces the file. Links are not followed, because another user may have created them. */
   static void replace(Path file, long value) throws IOException {
     Path next = file.resolveSibling("." + file.getFileName() + ".next");
-    Strangers.link(file).ifPresent(why -> log.warn("{} is {}: it is replaced", file, why));
+    Strangers.link(file)
+        .ifPresent(why -> log.warn("{} is {}. Replacing it with a regular file.", file, why));
     if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
       Files.deleteIfExists(next);
     }

@@ -82,11 +82,11 @@ public final class TrackFile {
     Long since = writingSince;
     if (since != null && System.nanoTime() - since >= HANGS.toNanos()) {
       return WarningCatalogue.TRACK_FILE.with(
-          "keepalived is not told the truth: "
+          "Writing the track file "
               + file
-              + " is being written for more than "
+              + " has been blocked for more than "
               + HANGS.toSeconds()
-              + " s; its disk hangs");
+              + " s, so keepalived sees an outdated value. Check the disk.");
     }
     return warning;
   }
@@ -132,10 +132,13 @@ public final class TrackFile {
     } catch (IOException e) {
       boolean gone = told <= value || takenAway();
       String text =
-          "keepalived is not told the truth: "
+          "The track file "
               + file
-              + (gone ? "" : ", which says too much,")
-              + " cannot be written: "
+              + " cannot be written, so keepalived "
+              + (gone
+                  ? "does not see this member's readiness"
+                  : "still sees a value that is too high")
+              + ". Cause: "
               + e;
       if (warning == null) {
         log.warn(text);
@@ -152,7 +155,7 @@ public final class TrackFile {
       told = NOT_READY;
       return true;
     } catch (IOException e) {
-      log.debug("{} cannot be taken away either", file, e);
+      log.debug("The outdated track file {} cannot be deleted.", file, e);
       return false;
     }
   }

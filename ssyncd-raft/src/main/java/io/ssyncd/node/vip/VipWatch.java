@@ -122,7 +122,7 @@ public final class VipWatch {
       hear(states.master());
     }
     if (before != where) {
-      log.info("the address {} this host", where == Where.HERE ? "is on" : "is not on");
+      log.info("This host {} the VIP.", where == Where.HERE ? "holds" : "does not hold");
     }
     return before != where;
   }
@@ -138,9 +138,11 @@ public final class VipWatch {
     } catch (SocketException e) {
       // What was known last stands: to stop ingesting for this would lose sessions.
       if (warning == null) {
-        log.warn("this host's addresses cannot be read", e);
+        log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }
-      warning = WarningCatalogue.VIP_UNKNOWN.with("this host's addresses cannot be read: " + e);
+      warning =
+          WarningCatalogue.VIP_UNKNOWN.with(
+              "Cannot read this host's IP addresses, so the VIP holder is unknown: " + e);
     }
   }
 
@@ -150,8 +152,7 @@ public final class VipWatch {
         master != null
             ? null
             : WarningCatalogue.VIP_UNKNOWN.with(
-                "keepalived has said nothing since this daemon started, so nobody knows whether"
-                    + " traffic comes here; name the address in promotion.vip, or wait for"
-                    + " keepalived's next word");
+                "This member cannot tell whether it holds the VIP, because keepalived has sent no"
+                    + " notification since the daemon started. Set promotion.vip.");
   }
 }

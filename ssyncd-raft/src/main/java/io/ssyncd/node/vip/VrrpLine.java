@@ -45,15 +45,20 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
     }
     String name = form.group(2);
     if (name.isEmpty() || name.length() > MAX_NAME) {
-      throw new Malformed("has a name of " + name.length() + " characters, not 1 to " + MAX_NAME);
+      throw new Malformed(
+          "has an instance name of "
+              + name.length()
+              + " characters, but 1 to "
+              + MAX_NAME
+              + " are allowed");
     }
     VrrpState state = VrrpState.of(form.group(3));
     if (state == null) {
-      throw new Malformed("has the state " + form.group(3) + ", which keepalived does not have");
+      throw new Malformed("has the unknown VRRP state " + form.group(3));
     }
     int priority = form.group(4) == null ? 0 : Integer.parseInt(form.group(4));
     if (priority > 255) {
-      throw new Malformed("has the priority " + priority + ", which is over 255");
+      throw new Malformed("has the priority " + priority + ", but the maximum is 255");
     }
     return new VrrpLine(form.group(1).equals("GROUP"), name, state, priority);
   }

@@ -89,7 +89,7 @@ final class VrrpLines {
     if (count <= 8 || Long.bitCount(count) == 1) {
       String shown = text.length() > SHOWN ? text.substring(0, SHOWN) + "..." : text;
       log.warn(
-          "a line of keepalived's FIFO is passed over, the {}. so far: \"{}\" {}",
+          "Ignoring a malformed keepalived notification ({} so far): \"{}\" {}.",
           count,
           shown.replaceAll("[^ -~]", "?"),
           reason);

@@ -98,7 +98,8 @@ final class VrrpStates {
       long times = noRoom.toSay(System.nanoTime());
       if (times > 0) {
         log.warn(
-            "instance {} does not count: {} do already; {} times since this was said",
+            "Ignoring VRRP instance {}: the limit of {} instances is reached ({} occurrences since"
+                + " the last warning).",
             line.name(),
             MAX_INSTANCES,
             times);
@@ -123,11 +124,11 @@ final class VrrpStates {
         .ifPresent(
             unsaid ->
                 log.info(
-                    "keepalived: {} is {}, priority {}{}",
+                    "keepalived reports that {} is {} with priority {}{}.",
                     line.name(),
                     line.state(),
                     line.priority(),
-                    unsaid == 0 ? "" : "; " + unsaid + " changes before it are not written here"));
+                    unsaid == 0 ? "" : " (" + unsaid + " earlier changes were not logged)"));
   }
 
   /** Whether this host is the master of any instance; null if nothing was said of any. */

@@ -71,7 +71,7 @@ class ProposerTest {
     cluster.hold("a");
     assertThatExceptionOfType(LogUnavailableException.class)
         .isThrownBy(() -> proposer.commit(start("f1"), Duration.ofMillis(20)))
-        .withMessageContaining("may be, later");
+        .withMessageContaining("may still be committed");
     cluster.release("a");
     assertThat(table.awaitApplied(1)).succeedsWithin(PATIENCE);
   }
@@ -110,7 +110,7 @@ class ProposerTest {
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> each.get(0, TimeUnit.SECONDS))
           .withCauseInstanceOf(LogUnavailableException.class)
-          .withMessageContaining("the node is closed");
+          .withMessageContaining("shutting down");
     }
     assertThat(cluster.heldBy("a")).isEqualTo(1);
   }

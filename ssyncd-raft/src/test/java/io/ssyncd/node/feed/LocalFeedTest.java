@@ -171,8 +171,8 @@ class LocalFeedTest {
     assertThat(write(hasty, WriteOrder.Fence.NONE, whom).result())
         .failsWithin(PATIENCE)
         .withThrowableOfType(ExecutionException.class)
-        .withMessageContaining("a write may take");
-    assertThat(hasty.status().sink().lastError()).contains("a write may take");
+        .withMessageContaining("timed out");
+    assertThat(hasty.status().sink().lastError()).contains("timed out");
     assertThat(hasty.warnings())
         .extracting(Warning::code)
         .isEqualTo(whom == LocalFeed.For.OPERATOR ? List.of() : List.of("sink-failed"));

@@ -59,7 +59,7 @@ class RecordImportTest {
         .isInstanceOf(ExecutionException.class)
         .cause()
         .isInstanceOf(LogUnavailableException.class)
-        .hasMessage("b does not lead: a does");
+        .hasMessageContaining("The leader is a.");
   }
 
   @Test

@@ -57,9 +57,9 @@ class MemberDifferencesTest {
             .orElseThrow();
     assertThat(warning.code()).isEqualTo("members-differ");
     assertThat(warning.text())
-        .contains("lb1 is at 10.0.0.9:7777, there at 10.0.0.1:7777")
-        .contains("lb2 is named there and is no member")
-        .contains("w1 is a witness, there it is none")
-        .contains("lb4 at 10.0.0.4:7777 is a member and not named there");
+        .contains("lb1 has the address 10.0.0.9:7777, but the file says 10.0.0.1:7777")
+        .contains("lb2 is in the file")
+        .contains("w1 is a witness")
+        .contains("lb4 at 10.0.0.4:7777 is missing");
   }
 }

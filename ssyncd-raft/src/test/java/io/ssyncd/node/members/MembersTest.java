@@ -99,7 +99,7 @@ class MembersTest {
                         warning ->
                             assertThat(warning.text())
                                 .contains("farm f1")
-                                .contains("a, c against b")));
+                                .contains("a, c versus b")));
     cluster.f1("b").digest = Optional.of("one");
     await().atMost(PATIENCE).until(() -> !cluster.warned("c", WarningCode.CONFIGURATION_DIFFERS));
   }

@@ -120,7 +120,7 @@ class TrackPolicyTest {
     assertThat(policy.empty(ready, null, verified, SECOND)).isEqualTo(ready);
     assertThat(policy.empty(ready, "b may serve", verified, SECOND).value()).isEqualTo(-254);
     assertThat(policy.empty(ready, "b may serve", verified, 10 * SECOND))
-        .isEqualTo(new TrackPolicy.Told(0, "the cluster holds nothing yet, and b may serve"));
+        .isEqualTo(new TrackPolicy.Told(0, "the replicated state is still empty, and b may serve"));
     TrackPolicy.Told alone = new TrackPolicy.Told(50, "no majority");
     assertThat(policy.empty(alone, "b may serve", FOLLOWER, 10 * SECOND).value()).isZero();
   }
@@ -129,11 +129,11 @@ class TrackPolicyTest {
       NodeConfig.Gate gate, int value, TrackPolicy.Rank rank, boolean yielding, long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
-    TrackPolicy.Told before = new TrackPolicy.Told(value, "every sink was written");
+    TrackPolicy.Told before = new TrackPolicy.Told(value, "the promotion has finished");
     TrackPolicy.Told after =
         policy(gate).withReadiness(before, own, rank, yielding, verified, nowNanos);
     if (after.value() != value) {
-      assertThat(after.why()).contains("nft: no map").doesNotContain("every sink");
+      assertThat(after.why()).contains("nft: no map").doesNotContain(before.why());
     }
     return after.value();
   }

@@ -36,8 +36,8 @@ class HostObstaclesTest {
 
   @Test
   void keepalivedHangsFromTheGrowthOfItsQueueUntilItReadsAgain() {
-    assertThat(after(0, 832, 1664)).contains("keepalived hangs");
-    assertThat(after(1664)).contains("keepalived hangs");
+    assertThat(after(0, 832, 1664)).contains("keepalived is hung");
+    assertThat(after(1664)).contains("keepalived is hung");
     assertThat(after(0)).isNull();
   }
 
@@ -49,6 +49,6 @@ class HostObstaclesTest {
 
   @Test
   void aQueueThatWasFullBeforeTheDaemonStartedIsAHang() {
-    assertThat(after(212_992)).contains("keepalived hangs");
+    assertThat(after(212_992)).contains("keepalived is hung");
   }
 }

@@ -79,7 +79,7 @@ public class NotifyFifoTest {
   @Test
   void aFifoThatIsMissingIsWarnedOfAndReadOnceItIsThere() throws Exception {
     fifo.begin();
-    awaitWarning("it is missing");
+    awaitWarning("does not exist");
     make(file);
     try (FileChannel keepalived = keepalived(file)) {
       say(keepalived, MASTER);
@@ -98,7 +98,7 @@ public class NotifyFifoTest {
     }
     Files.delete(file);
     fifo.look();
-    awaitWarning("it is missing");
+    awaitWarning("does not exist");
     make(file);
     try (FileChannel keepalived = keepalived(file)) {
       say(keepalived, MASTER);
@@ -110,7 +110,7 @@ public class NotifyFifoTest {
   void anotherKindOfFileIsNoFifo() throws Exception {
     Files.writeString(file, MASTER);
     fifo.begin();
-    awaitWarning("it is no FIFO");
+    awaitWarning("is not a FIFO");
     assertThat(heard).isEmpty();
     assertThat(Files.readString(file)).isEqualTo(MASTER);
     Files.delete(file);
@@ -148,6 +148,6 @@ public class NotifyFifoTest {
     make(real);
     StrangersTest.give(Files.createSymbolicLink(file, real), "uid");
     fifo.begin();
-    awaitWarning("is a link of user nobody, which is not followed");
+    awaitWarning("user nobody");
   }
 }

@@ -60,7 +60,7 @@ class VrrpLinesTest {
           INSTANCE "VI_1" MASTER -1      | form
           INSTANCE "VI_1" MASTER 100 x   | form
           INSTANCE "" MASTER 100         | 0 characters
-          INSTANCE "VI_1" SLAVE 100      | the state SLAVE
+          INSTANCE "VI_1" SLAVE 100      | state SLAVE
           INSTANCE "VI_1" MASTER 256     | 256
           """)
   void whatIsWrongWithALineIsSaid(String line, String reason) {

@@ -1,0 +1,50 @@
+package io.ssyncd.log;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+
+/** Collects the lines of one class's logger, from INFO up, until it is closed. Thread-safe. */
+public final class CapturedLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
+  private final List<ILoggingEvent> events = new CopyOnWriteArrayList<>();
+  private final Logger logger;
+  private final @Nullable Level before;
+
+  private CapturedLog(Logger logger) {
+    this.logger = logger;
+    this.before = logger.getLevel();
+  }
+
+  /** Starts to collect. */
+  public static CapturedLog of(Class<?> source) {
+    CapturedLog captured = new CapturedLog((Logger) LoggerFactory.getLogger(source));
+    captured.start();
+    captured.logger.setLevel(Level.INFO);
+    captured.logger.addAppender(captured);
+    return captured;
+  }
+
+  /** Returns the messages of one level, oldest first. */
+  public List<String> at(Level level) {
+    return events.stream()
+        .filter(event -> event.getLevel().equals(level))
+        .map(ILoggingEvent::getFormattedMessage)
+        .toList();
+  }
+
+  @Override
+  protected void append(ILoggingEvent event) {
+    events.add(event);
+  }
+
+  @Override
+  public void close() {
+    logger.detachAppender(this);
+    logger.setLevel(before);
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.node;
+
+import static ch.qos.logback.classic.Level.INFO;
+import static ch.qos.logback.classic.Level.WARN;
+import static io.ssyncd.node.TestCluster.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.CapturedLog;
+import io.ssyncd.node.feed.SinkHealth;
+import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.session.Kind;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** What the log reports when a write refuses records. */
+class RefusedRecordsLogTest extends PromotionFixture {
+  private void writeOnB(int refusals, Reason reason) throws Exception {
+    cluster.f1("b").refusals = refusals;
+    cluster.f1("b").refusal = reason;
+    WriteRequest request = new WriteRequest(Set.of(Kind.HTTP), null, false, false, false);
+    Object unused = cluster.node("b").write(request).get(10, TimeUnit.SECONDS);
+  }
+
+  @Test
+  void warnsAgainOnlyAfterTheRefusalClearedOrItsCauseChanged() throws Exception {
+    sessionsOfA(3);
+    try (CapturedLog log = CapturedLog.of(SinkHealth.class)) {
+      writeOnB(2, Reason.UNKNOWN_BACKEND);
+      writeOnB(3, Reason.UNKNOWN_BACKEND);
+      assertThat(log.at(WARN))
+          .singleElement()
+          .asString()
+          .contains("http f1", "2 records", "unknown-backend");
+
+      writeOnB(1, Reason.ADDRESS_CHANGED);
+      assertThat(log.at(WARN)).hasSize(2).last().asString().contains("address-changed");
+
+      writeOnB(0, Reason.ADDRESS_CHANGED);
+      writeOnB(1, Reason.EXPIRED);
+      assertThat(log.at(WARN)).hasSize(2);
+      writeOnB(1, Reason.ADDRESS_CHANGED);
+      assertThat(log.at(WARN)).hasSize(3);
+    }
+  }
+
+  @Test
+  void aPromotionThatRefusedRecordsIsNotReportedAsComplete() throws Exception {
+    sessionsOfA(3);
+    cluster.f1("b").refusals = 2;
+    try (CapturedLog log = CapturedLog.of(PromotionState.class)) {
+      cluster.lead("b");
+      await().atMost(PATIENCE).until(() -> log.at(INFO).toString().contains("(VERIFIED)"));
+
+      assertThat(log.at(INFO))
+          .anyMatch(line -> line.contains("2 records could not be restored"))
+          .noneMatch(line -> line.contains("promotion is complete"));
+    }
+  }
+}
