@@ -22,7 +22,7 @@ public final class Complaint implements IParameterExceptionHandler {
     CommandSpec command = line.getCommandSpec();
     PrintWriter err = line.getErr();
     err.println(command.qualifiedName() + ": " + Foreign.shown(text(mistake, command)));
-    err.println(command.qualifiedName() + " --help says how");
+    err.println("Run '" + command.qualifiedName() + " --help' for usage.");
     err.flush();
     return command.exitCodeOnInvalidInput();
   }
@@ -39,12 +39,17 @@ public final class Complaint implements IParameterExceptionHandler {
       command.options().stream()
           .filter(o -> !o.hidden())
           .forEach(o -> names.addAll(List.of(o.names())));
-      return "there is no option " + name + meant(Nearest.to(name, names));
+      return "unknown option " + name + meant(Nearest.to(name, names));
     }
     if (!command.subcommands().isEmpty()) {
-      return "there is no verb " + word + meant(Nearest.to(word, command.subcommands().keySet()));
+      return unknownCommand(word, command);
     }
-    return "\"" + word + "\" is one word too many";
+    return "unexpected argument \"" + word + "\"";
+  }
+
+  /** Returns the message for a word that is not a subcommand of {@code parent}. */
+  public static String unknownCommand(String word, CommandSpec parent) {
+    return "unknown command " + word + meant(Nearest.to(word, parent.subcommands().keySet()));
   }
 
   private static String meant(Optional<String> nearest) {

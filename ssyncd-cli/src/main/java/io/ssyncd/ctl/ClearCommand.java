@@ -18,20 +18,20 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "clear",
     description = {
-      "Drops records from the whole cluster. Asks first on a terminal.",
-      "clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP]",
-      "The kernel's tables and maps are emptied on every member that is up; a Pound keeps its"
-          + " sessions."
+      "Deletes all records of a kind, or of one farm, table or map.",
+      "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
+      "The kernel tables and maps are emptied on every running member. Pound keeps its own"
+          + " sessions. On a terminal, the command asks for confirmation first."
     },
     footer = {
       "",
+      "To delete the records of a single client, use purge.",
+      "",
       "Examples:",
-      "  ssyncdctl clear http shop         the sessions of farm shop",
-      "  ssyncdctl clear recent --yes      all entries, without a question",
+      "  ssyncdctl clear http shop      delete the sessions of farm shop",
+      "  ssyncdctl clear recent --yes   delete all xt_recent entries without a prompt",
       "",
-      "What one person left behind goes by purge.",
-      "",
-      "Exit codes: 0 done, 65 nobody has anything of that name, 75 no quorum."
+      "Exit codes: 0 success; 65 no such farm, table or map; 75 no quorum."
     })
 final class ClearCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -41,13 +41,13 @@ final class ClearCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "What to drop.")
+      description = "The record kind to delete.")
   private String kind = KindWord.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
 
-  @Option(names = "--yes", description = "Do not ask.")
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
   @Override
@@ -57,8 +57,8 @@ final class ClearCommand implements Callable<Integer> {
     Nouns nouns = Nouns.of(kind);
     String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.all());
     String what = "the " + nouns.records() + " of " + where;
-    if (!Question.agreed(yes, "drop " + what + " from the whole cluster?", tool.err())) {
-      tool.err().println("nothing was cleared");
+    if (!Question.agreed(yes, "Delete " + what + " on all members?", tool.err())) {
+      tool.err().println("Cancelled. No records were deleted.");
       return 0;
     }
     ObjectNode request = Main.request("clear").put("kind", kind);
@@ -67,7 +67,7 @@ final class ClearCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     } else {
-      tool.err().println("cleared " + what);
+      tool.err().println("Cleared " + what + ".");
       for (Map.Entry<String, JsonNode> table : answer.result().path("emptied").properties()) {
         tool.err()
             .println(

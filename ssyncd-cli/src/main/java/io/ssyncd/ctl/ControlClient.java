@@ -106,13 +106,20 @@ final class ControlClient {
           throw new ControlException(
               Exit.TRY_AGAIN,
               "no-answer",
-              socket + ": ssyncd runs, but did not answer in " + patience.toSeconds() + " s");
+              "ssyncd is running, but did not respond on "
+                  + socket
+                  + " within "
+                  + patience.toSeconds()
+                  + " s.");
         }
         throw new ControlException(
-            Exit.ABSENT, "broken-off", socket + ": the daemon broke off: " + e.getMessage());
+            Exit.ABSENT,
+            "broken-off",
+            "The connection to ssyncd on " + socket + " failed: " + IoReason.of(e) + ".");
       }
     } catch (IOException e) {
-      throw new ControlException(Exit.INTERNAL, "no-socket", "no socket to be had: " + e);
+      throw new ControlException(
+          Exit.INTERNAL, "no-socket", "Cannot create a Unix socket: " + IoReason.of(e) + ".");
     }
   }
 
@@ -154,7 +161,7 @@ final class ControlClient {
         return new Answer(node.path("exit").asInt(Exit.INTERNAL), result);
       }
     }
-    throw new IOException("it closed the connection before its answer was whole");
+    throw new IOException("the daemon closed the connection before its response was complete");
   }
 
   private static void connect(SocketChannel channel, Path socket)
@@ -169,15 +176,16 @@ final class ControlClient {
         throw new ControlException(
             Exit.NO_PERMISSION,
             "no-permission",
-            socket
-                + ": you may not use this socket: its owner may, and its group, and those that"
-                + " control.viewers and control.secrets name");
+            "Permission denied for "
+                + socket
+                + ". Run as root, or join the group in control.group, control.viewers or"
+                + " control.secrets.");
       }
-      String why = Files.exists(socket) ? "nobody listens there" : "there is no such socket";
+      String why = Files.exists(socket) ? "accepts no connections" : "does not exist";
       throw new ControlException(
           Exit.ABSENT,
           ControlException.NOT_RUNNING,
-          socket + ": ssyncd is not running here: " + why);
+          "ssyncd is not running here: the control socket " + socket + " " + why + ".");
     }
   }
 }

@@ -14,18 +14,18 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "count",
     description = {
-      "How many records the cluster holds: per farm one line a service; per table; per map.",
-      "count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP]"
+      "Counts the replicated records by service, table or map.",
+      "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP]."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl count http              sessions per farm and service",
-      "  ssyncdctl count http shop         those of farm shop",
-      "  ssyncdctl count recent            entries per table",
-      "  ssyncdctl count nft               elements per nftables map",
+      "  ssyncdctl count http        count sessions by farm and service",
+      "  ssyncdctl count http shop   count the sessions of farm shop",
+      "  ssyncdctl count recent      count entries by xt_recent table",
+      "  ssyncdctl count nft         count elements by nftables map",
       "",
-      "Exit codes: 0 counted, also if there are none."
+      "Exit codes: 0 success, even if there are no records."
     })
 final class CountCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -35,7 +35,7 @@ final class CountCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "What to count.")
+      description = "The record kind to count.")
   private String kind = KindWord.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

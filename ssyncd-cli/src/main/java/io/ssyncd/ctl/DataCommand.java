@@ -16,7 +16,7 @@ import picocli.CommandLine.ParentCommand;
       DataPullCommand.class,
       DataDropCommand.class
     },
-    description = "Datasets of ZFS or btrfs: where they are live, how old each copy is.")
+    description = "Inspects and manages replicated ZFS or btrfs datasets.")
 final class DataCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
 

@@ -13,34 +13,38 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "drop",
     description = {
-      "Destroys something that this host has set aside.",
-      "Asks first on a terminal: no other member may have it."
+      "Destroys a preserved copy of a dataset on this host.",
+      "The copy may contain data that no other member has. On a terminal, the command asks for"
+          + " confirmation first."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl data drop www.lost-7 --dry-run   what would go",
+      "  ssyncdctl data drop www.lost-7 --dry-run   list what would be destroyed",
       "  ssyncdctl data drop www.lost-7",
       "",
-      "Exit codes: 0 done, 65 nothing of that name is set aside, 75 not now."
+      "Exit codes: 0 success; 65 no such preserved copy; 75 temporarily impossible."
     })
 final class DataDropCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
 
-  @Parameters(index = "0", paramLabel = "NAME", description = "As data status has it.")
+  @Parameters(
+      index = "0",
+      paramLabel = "NAME",
+      description = "The preserved copy, as listed by data status.")
   private String name = "";
 
-  @Option(names = "--dry-run", description = "Say what would go, and destroy nothing.")
+  @Option(names = "--dry-run", description = "List what would be destroyed, and destroy nothing.")
   private boolean dryRun;
 
-  @Option(names = "--yes", description = "Do not ask.")
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
   @Override
   public Integer call() throws ControlException {
     Main tool = Objects.requireNonNull(parent).main();
-    if (!Question.agreed(yes || dryRun, "destroy " + name + " for good?", tool.err())) {
-      tool.err().println("nothing was destroyed");
+    if (!Question.agreed(yes || dryRun, "Permanently destroy " + name + "?", tool.err())) {
+      tool.err().println("Cancelled. Nothing was destroyed.");
       return 0;
     }
     ObjectNode request = Main.request("data-drop").put("name", name).put("dryRun", dryRun);

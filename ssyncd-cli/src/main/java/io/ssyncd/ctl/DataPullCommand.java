@@ -11,18 +11,19 @@ import picocli.CommandLine.ParentCommand;
 /** {@code data pull}. */
 @Command(
     name = "pull",
-    description = "Brings this member's copy to the newest generation, and waits for that.",
+    description = "Updates this member's replica to the newest generation, and waits.",
     footer = {
       "",
       "Examples:",
       "  ssyncdctl data pull www",
       "",
-      "Exit codes: 0 it is here, 65 refused, 75 not now; the text says why."
+      "Exit codes: 0 the replica is current; 65 refused; 75 temporarily impossible.",
+      "The error message gives the reason."
     })
 final class DataPullCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the dataset.")
   private String set = "";
 
   @Override
@@ -31,6 +32,6 @@ final class DataPullCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-pull").put("set", set);
     return tool.print(
         tool.askForSteps(request, "pulling " + set),
-        end -> DataText.reached(end, "this member holds generation"));
+        end -> DataText.reached(end, "this member's replica is at generation"));
   }
 }

@@ -11,18 +11,19 @@ import picocli.CommandLine.ParentCommand;
 /** {@code data snapshot}. */
 @Command(
     name = "snapshot",
-    description = "Has the leader take a generation now, if the set has changed.",
+    description = "Makes the leader take a snapshot now, if the dataset has changed.",
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl data snapshot www        on any balancer",
+      "  ssyncdctl data snapshot www   run on any balancer",
       "",
-      "Exit codes: 0 taken, or unchanged, 65 refused, 75 not now; the text says why."
+      "Exit codes: 0 snapshot taken, or no changes; 65 refused; 75 temporarily",
+      "impossible. The error message gives the reason."
     })
 final class DataSnapshotCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the dataset.")
   private String set = "";
 
   @Override

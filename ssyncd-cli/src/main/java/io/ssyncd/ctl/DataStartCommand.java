@@ -13,26 +13,30 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "start",
     description = {
-      "Makes what this member, the leader, holds the first generation of a set.",
-      "Before that nothing of the set is touched on any member."
+      "Starts replicating a dataset from the leader's data.",
+      "Run the command on the leader. Its data becomes the first generation. Until then, ssyncd"
+          + " does not touch the dataset on any member."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl data start www           once, where the data is",
-      "  ssyncdctl data start www --force   begin anew from what is here",
+      "  ssyncdctl data start www           run once, on the host that has the data",
+      "  ssyncdctl data start www --force   start again from this host's data",
       "",
-      "Exit codes: 0 started, 65 refused, 75 not now; the text says why."
+      "Exit codes: 0 started; 65 refused; 75 temporarily impossible. The error message",
+      "gives the reason."
     })
 final class DataStartCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the dataset.")
   private String set = "";
 
   @Option(
       names = "--force",
-      description = "Also if it was started before: the others set their copies aside.")
+      description =
+          "Start again even if the dataset was started before. The other members keep their old"
+              + " replicas as preserved copies.")
   private boolean force;
 
   @Override
@@ -41,6 +45,6 @@ final class DataStartCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-start").put("set", set).put("force", force);
     return tool.print(
         tool.askForSteps(request, "starting " + set),
-        end -> DataText.reached(end, "live here, from generation"));
+        end -> DataText.reached(end, "now live on this member, starting from generation"));
   }
 }

@@ -10,20 +10,27 @@ import picocli.CommandLine.ParentCommand;
 /** {@code data status}. */
 @Command(
     name = "status",
-    description = "Where a set is live, and how old each copy is, also of members that are down.",
+    description = {
+      "Shows where a dataset is live and how old each replica is.",
+      "Replicas on unreachable members are listed too."
+    },
     footer = {
       "",
       "Examples:",
       "  ssyncdctl data status",
       "  ssyncdctl data status www",
       "",
-      "Exit codes: 0 live, and all copies are the same and in reach,",
-      "65 not, or no such set, 78 no datasets are configured."
+      "Exit codes: 0 the dataset is live, and all replicas are current and reachable;",
+      "65 any other state, or no such dataset; 78 no datasets are configured."
     })
 final class DataStatusCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
 
-  @Parameters(index = "0", arity = "0..1", paramLabel = "SET", description = "Else all sets.")
+  @Parameters(
+      index = "0",
+      arity = "0..1",
+      paramLabel = "SET",
+      description = "The name of the dataset (default: all datasets).")
   private String set = "";
 
   @Override

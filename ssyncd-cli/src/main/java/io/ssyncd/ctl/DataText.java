@@ -15,7 +15,7 @@ final class DataText {
   static String status(JsonNode status) {
     List<String> sets = new ArrayList<>();
     status.path("sets").forEach(set -> sets.add(set(set)));
-    return sets.isEmpty() ? "no datasets are configured\n" : String.join("\n", sets);
+    return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
   private static String set(JsonNode set) {
@@ -30,7 +30,8 @@ final class DataText {
       }
     } else {
       out.append(
-          Prose.of("", "  ", where(set) + ". On the member that holds the data, as leader:"));
+          Prose.of(
+              "", "  ", where(set) + ". Make the member with the data the leader, and run there:"));
       out.append(Prose.of("  ", "  ", "ssyncdctl data start " + set.path("name").asText()));
     }
     for (JsonNode name : set.path("failing")) {
@@ -38,10 +39,12 @@ final class DataText {
           Prose.of(
               "! ",
               "  ",
-              "a step fails on " + name.asText() + ": ssyncdctl status there says why"));
+              "A dataset operation is failing on "
+                  + name.asText()
+                  + ". Run ssyncdctl status on that member for the reason."));
     }
     for (JsonNode name : set.path("aside")) {
-      out.append(Prose.of("! set aside on this host: ", "  ", name.asText()));
+      out.append(Prose.of("! Preserved copy on this host: ", "  ", name.asText()));
     }
     return out.toString();
   }
@@ -52,7 +55,7 @@ final class DataText {
       return name + ": NOT STARTED";
     }
     return name
-        + (set.path("serving").asBoolean() ? ": live on " : ": NOT LIVE, last on ")
+        + (set.path("serving").asBoolean() ? ": live on " : ": NOT LIVE, was last live on ")
         + set.path("live").asText();
   }
 
@@ -60,7 +63,10 @@ final class DataText {
     JsonNode last = generations.path(generations.size() - 1);
     return generations.isEmpty()
         ? ""
-        : ", " + last.path("name").asText() + " of " + Ages.second(last.path("at"));
+        : ", newest generation "
+            + last.path("name").asText()
+            + " taken at "
+            + Ages.second(last.path("at"));
   }
 
   private static Grid copies(JsonNode set) {
@@ -68,8 +74,8 @@ final class DataText {
         Grid.of(
             Grid.left("MEMBER", 18),
             Grid.left("UP", 3),
-            Grid.left("COPY", 8),
-            Grid.left("HOLDS", 20),
+            Grid.left("REPLICA", 8),
+            Grid.left("GENERATION", 20),
             Grid.right("AGE", 11),
             Grid.right("BYTES BEHIND", 13));
     for (JsonNode copy : set.path("copies")) {
@@ -98,9 +104,12 @@ final class DataText {
         String state = copy.path("state").asText();
         out.append("; ")
             .append(copy.path("member").asText())
-            .append(state.equals("none") ? " has no copy" : " " + state)
+            .append(
+                state.equals("none")
+                    ? " has no replica"
+                    : state.equals("same") ? " up to date" : " " + state)
             .append(age(copy).map(age -> ", " + age + " old").orElse(""))
-            .append(copy.path("reachable").asBoolean() ? "" : ", away");
+            .append(copy.path("reachable").asBoolean() ? "" : ", unreachable");
       }
     }
     return out.toString();

@@ -13,35 +13,36 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "diff",
     description = {
-      "Names the records that two members hold otherwise, at one entry of the log.",
-      "Which members differ at all, digest says."
+      "Lists the records that differ between two members.",
+      "Both members are compared at the same log index. Run digest first to find out which members"
+          + " differ."
     },
     footer = {
       "",
+      "Secret session keys are hidden. So are the keys of services that are missing",
+      "from this host's pound.cfg.",
+      "",
       "Examples:",
-      "  ssyncdctl diff lb1 lb2            the records that they hold otherwise",
-      "  ssyncdctl diff lb1 lb2 --limit 5",
+      "  ssyncdctl diff lb1 lb2",
+      "  ssyncdctl diff lb1 lb2 --limit 5   list at most five records",
       "",
-      "Keys of sessions that are passwords, and of services that this host's",
-      "pound.cfg does not name, are not shown.",
-      "",
-      "Exit codes: 0 both hold the same, 65 they differ,",
-      "75 no entry can be committed, or a member does not answer."
+      "Exit codes: 0 the members are equal; 65 they differ; 75 there is no quorum, or",
+      "a member does not respond."
     })
 final class DiffCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
 
-  @Parameters(index = "0", paramLabel = "MEMBER", description = "A member.")
+  @Parameters(index = "0", paramLabel = "MEMBER", description = "The first member.")
   private String first = "";
 
-  @Parameters(index = "1", paramLabel = "MEMBER", description = "Another one.")
+  @Parameters(index = "1", paramLabel = "MEMBER", description = "The second member.")
   private String second = "";
 
   @Option(
       names = "--limit",
       paramLabel = "N",
       defaultValue = "100",
-      description = "How many records are named at most (${DEFAULT-VALUE}; up to 10000).")
+      description = "List at most N records (default: ${DEFAULT-VALUE}; maximum: 10000).")
   private int limit = 100;
 
   @Override

@@ -15,13 +15,13 @@ final class DiffText {
     String second = Foreign.shown(diff.path("members").path(1).asText());
     line(
         out,
-        "index %d, %s and %s: %s",
+        "Comparison at log index %d of %s and %s: %s",
         diff.path("index").asLong(),
         first,
         second,
         diff.path("result").asText());
     line(out, "");
-    line(out, "%-8s %-26s %12s %12s  %s", "KIND", "FARM OR TABLE", first, second, "RESULT");
+    line(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
     for (JsonNode scope : diff.path("scopes")) {
       line(
           out,
@@ -45,7 +45,7 @@ final class DiffText {
     }
     if (diff.path("more").asBoolean()) {
       line(out, "");
-      line(out, "and more; --limit shows them");
+      line(out, "More records differ. Raise --limit to list them.");
     }
     return out.toString();
   }

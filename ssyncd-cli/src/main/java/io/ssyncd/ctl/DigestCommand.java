@@ -18,16 +18,17 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "digest",
     description = {
-      "Compares what the members hold: each notes its digest at one entry of the log.",
-      "One line for all that is replicated, then one for each farm or table."
+      "Checks whether all members hold the same records.",
+      "All members compute a checksum at the same log index. The output has one line for the entire"
+          + " replicated state, then one for each farm, table or map."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl digest                  a line for each farm and table",
+      "  ssyncdctl digest   compare all members",
       "",
-      "Exit codes: 0 all members hold the same, 65 some differ,",
-      "75 no entry can be committed, or a member cannot be compared now."
+      "Exit codes: 0 all members are equal; 65 some members differ; 75 there is no",
+      "quorum, or a member cannot be compared now."
     })
 final class DigestCommand implements Callable<Integer> {
   private static final String ROW = "%-8s %-26s %9s  %-16s  %s";
@@ -37,15 +38,15 @@ final class DigestCommand implements Callable<Integer> {
   @Override
   public Integer call() throws ControlException {
     Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.ask(Main.request("digest"));
+    Answer answer = tool.askForSteps(Main.request("digest"), "comparing");
     return tool.print(answer, DigestCommand::text);
   }
 
   static String text(JsonNode report) {
     StringBuilder out = new StringBuilder();
-    out.append("index ").append(report.path("index").asLong()).append(", ");
+    out.append("Comparison at log index ").append(report.path("index").asLong()).append(": ");
     out.append(Foreign.shown(report.path("result").asText())).append("\n\n");
-    line(out, "KIND", "FARM OR TABLE", "RECORDS", "DIGEST", "RESULT");
+    line(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
     row(out, "all", "", report.path("members"));
     for (JsonNode scope : report.path("scopes")) {
       row(

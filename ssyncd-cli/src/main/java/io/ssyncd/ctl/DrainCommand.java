@@ -14,25 +14,28 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "drain",
     description = {
-      "Takes this host out of service: hands leadership on, waits until another member collects"
-          + " sessions, then ends the daemon.",
+      "Hands over to another member, then stops the daemon.",
+      "The daemon stops only after the new leader has begun to replicate sessions."
     },
     footer = {
       "",
-      "The daemon goes on if nobody can take over, or does not in time, or if the rest",
-      "would be without a majority. Where leadership follows the address, move the",
-      "address first.",
+      "The daemon keeps running if no member takes over in time, or if the remaining",
+      "members would have no quorum. If leadership follows the VIP, move the VIP to",
+      "another host first.",
       "",
       "Examples:",
-      "  ssyncdctl drain                   before maintenance of this host",
-      "  ssyncdctl drain --timeout 5m      where writing takes long",
+      "  ssyncdctl drain                run before you shut down this host",
+      "  ssyncdctl drain --timeout 5m   allow more time for the handover",
       "",
-      "Exit codes: 0 drained and ended, 75 not: it says why."
+      "Exit codes: 0 the daemon has stopped; 75 the daemon keeps running. The error",
+      "message gives the reason."
     })
 final class DrainCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
 
-  @Option(names = "--force", description = "End the daemon whatever stands against it.")
+  @Option(
+      names = "--force",
+      description = "Stop the daemon even if no member takes over or the quorum would be lost.")
   private boolean force;
 
   @Option(
@@ -40,7 +43,9 @@ final class DrainCommand implements Callable<Integer> {
       paramLabel = "DURATION",
       defaultValue = "60s",
       converter = Span.class,
-      description = "How long to wait for another member, such as 5m (${DEFAULT-VALUE}).")
+      description =
+          "How long to wait for another member to take over, such as 5m (default:"
+              + " ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);
 
   @Override
@@ -52,15 +57,16 @@ final class DrainCommand implements Callable<Integer> {
     try (Progress progress = tool.progress("draining")) {
       answer = tool.ask(request, item -> progress.at(item.path("step").asText()));
     }
-    DaemonEnd.await(answer.result());
+    DaemonEnd.await(tool, answer.result());
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (answer.result().hasNonNull("successor")) {
       tool.printUtf8(
           Foreign.shown(answer.result().path("successor").asText())
-              + " serves; this daemon ends\n");
+              + " is serving. The daemon on this host is shutting down.\n");
     } else {
-      tool.printUtf8("this daemon ends by force\n");
+      tool.printUtf8(
+          "The daemon on this host is shutting down without a confirmed successor (--force).\n");
     }
     if (answer.result().hasNonNull("forced")) {
       tool.err().println(Foreign.shown(answer.result().path("forced").asText()));

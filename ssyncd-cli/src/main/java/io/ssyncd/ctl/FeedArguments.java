@@ -19,10 +19,14 @@ final class FeedArguments {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "What is meant.")
+      description = "The record kind.")
   private String kind = KindWord.HTTP;
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "FARM", description = "The farm, for http.")
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "FARM",
+      description = "The farm. Required for http only.")
   private @Nullable String farm;
 
   String kind() {
@@ -45,8 +49,8 @@ final class FeedArguments {
       throw new ParameterException(
           Objects.requireNonNull(spec).commandLine(),
           http()
-              ? verb + " http FARM: which farm?"
-              : verb + " " + kind + " is about all of them, and takes no name");
+              ? verb + " http requires the name of a farm"
+              : verb + " " + kind + " applies to " + Nouns.of(kind).all() + " and takes no name");
     }
     ObjectNode request = Main.request(verb).put("kind", kind);
     return farm == null ? request : request.put("scope", farm);

@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
       FilesRestoreCommand.class,
       FilesDismissCommand.class
     },
-    description = "Directories that all members hold equally: shows, compares, writes them.")
+    description = "Inspects, publishes and rolls back replicated file sets.")
 final class FilesCommand implements Runnable {
   @ParentCommand private @Nullable Main main;
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -27,7 +27,8 @@ final class FilesCommand implements Runnable {
   @Override
   public void run() {
     throw new ParameterException(
-        spec.commandLine(), "files what? status, diff, write, history, restore or dismiss");
+        spec.commandLine(),
+        "a subcommand is required: status, diff, write, history, restore or dismiss");
   }
 
   Main main() {

@@ -15,33 +15,35 @@ import picocli.CommandLine.ParentCommand;
     name = "diff",
     description = {
       "Compares this host's files with a version or with another member.",
-      "A plus marks lines that only this host has, and a minus lines that it lacks.",
-      "Files that only their owner may read are listed without their lines."
+      "A plus marks lines that only this host has, and a minus marks lines that this host lacks."
+          + " Files that only their owner may read are listed without their content."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl files diff haproxy          edits that are not published",
-      "  ssyncdctl files diff haproxy lb2      against what lb2 has",
-      "  ssyncdctl files diff haproxy 1042     against a version of files history",
+      "  ssyncdctl files diff haproxy        show unpublished edits",
+      "  ssyncdctl files diff haproxy lb2    compare with the files on lb2",
+      "  ssyncdctl files diff haproxy 1042   compare with version 1042",
       "",
-      "Exit codes: 0 equal, 65 they differ, 75 that member does not answer,",
-      "77 --reveal is root's."
+      "Exit codes: 0 the files are equal; 65 they differ; 75 the member does not",
+      "respond; 77 only root may use --reveal."
     })
 final class FilesDiffCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
 
   @Parameters(
       index = "1",
       arity = "0..1",
       paramLabel = "MEMBER|VERSION",
-      description = "Else the version that is live.")
+      description = "The member or version to compare with (default: the live version).")
   private Optional<String> of = Optional.empty();
 
-  @Option(names = "--reveal", description = "Show private files too, such as keys; root may.")
+  @Option(
+      names = "--reveal",
+      description = "Also show the content of private files, such as keys. Requires root.")
   private boolean reveal;
 
   @Override

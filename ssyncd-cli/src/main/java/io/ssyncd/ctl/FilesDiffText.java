@@ -15,17 +15,20 @@ final class FilesDiffText {
     }
     String withheld =
         Prose.of(
-            "", "  ", "Withheld on this host, and not compared: " + diff.path("withheld").asText());
+            "",
+            "  ",
+            "These files are excluded from replication on this host and were not compared: "
+                + diff.path("withheld").asText());
     return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
   }
 
   private static String files(JsonNode diff) {
     String against = diff.path("against").asText();
     if (diff.path("files").isEmpty()) {
-      return "no difference" + (against.isEmpty() ? "" : " to " + name(against)) + "\n";
+      return "No differences" + (against.isEmpty() ? "" : " from " + name(against)) + ".\n";
     }
     StringBuilder out = new StringBuilder();
-    out.append("- ").append(against.isEmpty() ? "nothing: there is no version" : name(against));
+    out.append("- ").append(against.isEmpty() ? "(no version has been published)" : name(against));
     out.append("\n+ this host\n");
     for (JsonNode file : diff.path("files")) {
       out.append('\n').append(Prose.of("", "  ", headline(file)));
@@ -60,12 +63,12 @@ final class FilesDiffText {
     String hidden =
         switch (file.path("hidden").asText("")) {
           case "" -> "";
-          case "private" -> "; its lines are private: --reveal shows them to root";
-          case "binary" -> "; it is no text";
-          case "large" -> "; it is too large to show";
+          case "private" -> "; private file, content hidden (use --reveal as root)";
+          case "binary" -> "; binary file";
+          case "large" -> "; too large to show";
           case "elsewhere" ->
-              "; its lines are on the other member alone, which has not published it";
-          default -> "; not shown after so much text: copy it to compare";
+              "; content unavailable, because the other member has not published this file";
+          default -> "; content omitted, because the output limit was reached";
         };
     return file.path("path").asText()
         + ": "

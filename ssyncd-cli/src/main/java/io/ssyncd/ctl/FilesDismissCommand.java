@@ -12,16 +12,16 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "dismiss",
     description = {
-      "Ends the warning files-displaced for a set, on all members.",
-      "The copies stay in .ssyncd/aside until the set's keep limit prunes them."
+      "Clears the files-displaced warning of a file set on all members.",
+      "The conflict copies stay in .ssyncd/aside until the file set's keep limit prunes them."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl files dismiss haproxy     after you have reviewed the copies",
+      "  ssyncdctl files dismiss haproxy   run after you review the conflict copies",
       "",
-      "Exit codes: 0 dismissed, or nothing to dismiss, 65 no such set,",
-      "75 a member with copies did not respond."
+      "Exit codes: 0 dismissed, or nothing to dismiss; 65 no such file set; 75 a",
+      "member with conflict copies did not respond."
     })
 final class FilesDismissCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;

@@ -12,26 +12,28 @@ import picocli.CommandLine.ParentCommand;
 /** {@code files history}. */
 @Command(
     name = "history",
-    description = "Versions of a set: who wrote them, when, why, and what became of them.",
+    description = "Lists the versions of a file set with author, time and outcome.",
     footer = {
       "",
       "Examples:",
       "  ssyncdctl files history haproxy",
-      "  ssyncdctl files history haproxy certs/shop.pem   those that changed this file",
+      "  ssyncdctl files history haproxy certs/shop.pem   list changes to one file",
       "",
-      "Exit codes: 0 done, 1 no version that is kept has such a file, 65 no such set."
+      "Exit codes: 0 success; 1 no stored version has that file; 65 no such file set."
     })
 final class FilesHistoryCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
 
   @Parameters(
       index = "1",
       arity = "0..1",
       paramLabel = "PATH",
-      description = "A file or directory of it, from its path on.")
+      description =
+          "List only versions that changed this file or directory. The path is relative to the file"
+              + " set's directory.")
   private Optional<String> path = Optional.empty();
 
   @Override

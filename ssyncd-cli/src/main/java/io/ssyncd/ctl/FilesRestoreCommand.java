@@ -17,55 +17,59 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "restore",
     description = {
-      "Brings an older version back on all members, checked and reloaded as any other.",
-      "Asks first on a terminal."
+      "Rolls a file set back to an earlier version on all members.",
+      "The members check the version and reload their service, as for a new version. On a terminal,"
+          + " the command asks for confirmation first."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl files restore haproxy          the one before the live one",
-      "  ssyncdctl files restore haproxy 1042     a number of files history",
-      "  ssyncdctl files restore haproxy --last-known   without a majority: this host",
+      "  ssyncdctl files restore haproxy                restore the previous version",
+      "  ssyncdctl files restore haproxy 1042           restore version 1042",
+      "  ssyncdctl files restore haproxy --last-known   restore this host only",
       "",
-      "Exit codes: 0 live on all, 65 refused: the text says by whom and why,",
-      "75 not now: no majority, or another change came first."
+      "Exit codes: 0 the version is live; 65 a member refused the version; 75 there is",
+      "no quorum, or another change came first."
     })
 final class FilesRestoreCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
 
   @Parameters(
       index = "1",
       arity = "0..1",
       paramLabel = "VERSION",
-      description = "Else the one before the live one.")
+      description =
+          "A version number from files history (default: the version before the live one).")
   private Optional<Long> version = Optional.empty();
 
   @Option(
       names = "--last-known",
-      description = "Write the newest version that this host holds, on this host alone.")
+      description =
+          "Restore the newest locally stored version on this host only. Works without a quorum.")
   private boolean lastKnown;
 
-  @Option(names = "--yes", description = "Do not ask.")
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
   @Override
   public Integer call() throws ControlException {
     if (lastKnown && version.isPresent()) {
       throw new ParameterException(
-          spec.commandLine(), "--last-known takes the newest one: leave the version out");
+          spec.commandLine(),
+          "--last-known always restores the newest local version, so omit VERSION");
     }
     Main tool = Objects.requireNonNull(parent).main();
-    String what = version.map(number -> "version " + number).orElse("the version before");
+    String what = version.map(number -> "version " + number).orElse("the previous version");
     String question =
         lastKnown
-            ? "replace this host's files of " + set + " by the newest version that it holds?"
-            : "replace the files of " + set + " on all members by " + what + "?";
+            ? "Replace this host's files of " + set + " with the newest locally stored version?"
+            : "Replace the files of " + set + " on all members with " + what + "?";
     if (!Question.agreed(yes, question, tool.err())) {
-      tool.err().println("nothing was restored");
+      tool.err().println("Cancelled. Nothing was restored.");
       return 0;
     }
     ObjectNode request = Main.request("files-restore").put("set", set).put("lastKnown", lastKnown);

@@ -14,25 +14,29 @@ import picocli.CommandLine.ParentCommand;
 /** {@code files status}. */
 @Command(
     name = "status",
-    description = "Which version of a set is live, and whether every member holds it.",
+    description = "Shows whether every member has the live version of a file set.",
     footer = {
       "",
       "Examples:",
       "  ssyncdctl files status",
       "  ssyncdctl files status --verify haproxy",
       "",
-      "Exit codes: 0 all members hold the same, 65 not, or no such set,",
-      "75 a member does not answer, 78 no sets are configured."
+      "Exit codes: 0 all members are equal; 65 members differ, or no such file set; 75",
+      "a member does not respond; 78 no file sets are configured."
     })
 final class FilesStatusCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
 
-  @Parameters(index = "0", arity = "0..1", paramLabel = "SET", description = "Else all sets.")
+  @Parameters(
+      index = "0",
+      arity = "0..1",
+      paramLabel = "SET",
+      description = "The name of the file set (default: all file sets).")
   private Optional<String> set = Optional.empty();
 
   @Option(
       names = "--verify",
-      description = "Have all members in reach read every file again first.")
+      description = "Make all reachable members read every file again before the comparison.")
   private boolean verify;
 
   @Override

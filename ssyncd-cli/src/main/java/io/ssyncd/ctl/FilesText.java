@@ -19,7 +19,7 @@ final class FilesText {
         JsonNode coming = set.path("coming");
         out.append(
             Prose.of(
-                "  on its way: ",
+                "  in progress: ",
                 "  ",
                 "version "
                     + version(coming)
@@ -36,7 +36,7 @@ final class FilesText {
         }
       }
     }
-    return out.length() == 0 ? "no sets are configured\n" : out.toString();
+    return out.length() == 0 ? "No file sets are configured.\n" : out.toString();
   }
 
   private static boolean isLive(JsonNode version) {
@@ -47,7 +47,7 @@ final class FilesText {
     String name = set.path("name").asText() + ", " + set.path("path").asText() + ": ";
     if (!set.path("current").isObject()) {
       return name
-          + "NO VERSION YET. On the member whose files are right: ssyncdctl files write "
+          + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
           + set.path("name").asText();
     }
     return name
@@ -59,7 +59,7 @@ final class FilesText {
   private static String version(JsonNode version) {
     String note = version.path("note").asText();
     return version.path("number").asLong()
-        + " of "
+        + " from "
         + version.path("author").asText()
         + " at "
         + Ages.second(version.path("at"))
@@ -73,12 +73,12 @@ final class FilesText {
             Grid.left("EQUAL", 10),
             Grid.right("VERSION", 12),
             Grid.left("DIGEST", 12),
-            Grid.left("READ", 12));
+            Grid.left("LAST SCAN", 12));
     for (JsonNode member : set.path("members")) {
       boolean there = member.path("reachable").asBoolean();
       grid.row(
           member.path("name").asText(),
-          !there ? "no answer" : member.path("equal").asBoolean() ? "yes" : "NO",
+          !there ? "unknown" : member.path("equal").asBoolean() ? "yes" : "NO",
           member.path("number").asLong() == 0 ? "-" : member.path("number").asText(),
           member.path("digest").asText("-").replaceFirst("^(.{12}).*", "$1"),
           Ages.ago(member.path("readAt"), now));
@@ -95,19 +95,20 @@ final class FilesText {
         "",
         "  ",
         switch (end.path("result").asText()) {
-          case "live" -> version + " is live on all members that answer";
-          case "unchanged" -> "nothing differs from " + version + ", which is live";
-          case "dry-run" -> "all members that answer would take it; nothing has changed";
-          case "last-known" -> version + " is on this host now; the others were not asked";
+          case "live" -> "Published: " + version + " is live on all reachable members.";
+          case "unchanged" -> "No changes: the files are equal to the live " + version + ".";
+          case "dry-run" ->
+              "Dry run: all reachable members would accept the files. Nothing has changed.";
+          case "last-known" -> "Restored " + version + " on this host only.";
           case "back" ->
-              "TAKEN BACK"
+              "ROLLED BACK"
                   + because
                   + (end.path("base").asLong() == 0
-                      ? ". There is none before it: its files stay, and what they replaced on other"
-                          + " members is in .ssyncd/aside"
-                      : ". Members go back to the version before, as files status shows; edits of"
-                          + " its author are put aside");
-          default -> "REFUSED" + because + ". No member's live files have changed";
+                      ? ". No earlier version exists, so the new files stay in place. The files"
+                          + " that they replaced on other members are in .ssyncd/aside."
+                      : ". The members return to the previous version; check with ssyncdctl files"
+                          + " status. The rejected edits are kept as conflict copies.");
+          default -> "REFUSED" + because + ". No member's live files have changed.";
         });
   }
 
@@ -124,10 +125,11 @@ final class FilesText {
               "  ",
               member.hasNonNull("error")
                   ? copies + " NOT dismissed: " + member.path("error").asText()
-                  : copies + " dismissed, and kept in .ssyncd/aside for now"));
+                  : copies + " dismissed; the files stay in .ssyncd/aside until they are pruned"));
     }
     return out.isEmpty()
-        ? Prose.of("", "  ", "No member reports copies of " + result.path("set").asText() + ".")
+        ? Prose.of(
+            "", "  ", "No member reports conflict copies of " + result.path("set").asText() + ".")
         : out.toString();
   }
 
@@ -155,9 +157,11 @@ final class FilesText {
       }
     }
     if (rows > MOST_ROWS) {
-      out.append("and ").append(rows - MOST_ROWS).append(" older ones: -o json has all\n");
+      out.append("and ")
+          .append(rows - MOST_ROWS)
+          .append(" older versions; use -o json to list all\n");
     }
-    return rows == 0 ? "no version that is kept\n" : out.toString();
+    return rows == 0 ? "No stored version was found.\n" : out.toString();
   }
 
   private static String became(JsonNode version, long current) {
@@ -165,9 +169,9 @@ final class FilesText {
       return "LIVE";
     }
     return switch (version.path("state").asText()) {
-      case "staged" -> "is being checked";
-      case "live" -> "members reload it";
-      case "back" -> "taken back";
+      case "staged" -> "being checked";
+      case "live" -> "being reloaded";
+      case "back" -> "rolled back";
       case "dropped" -> version.path("why").asText("").isEmpty() ? "dry run" : "refused";
       default -> "was live";
     };

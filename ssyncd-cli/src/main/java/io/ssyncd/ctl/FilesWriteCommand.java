@@ -15,10 +15,11 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "write",
     description = {
-      "Takes this host's files to all members: live on all that answer, or on none.",
-      "Every member checks them first, then they reload in turn. If one cannot, all go",
-      "back. The first version of a set is written so; later edits go by themselves,",
-      "unless collect = by-hand. Waits for the end; that comes without it as well."
+      "Publishes this host's files to all reachable members.",
+      "Every member checks the files first, then the members reload their service one at a time. If"
+          + " one member fails, all roll back. Use this command for the first version of a file"
+          + " set. Later edits are published automatically, unless collect = by-hand. Publishing"
+          + " continues if you interrupt the command."
     },
     footer = {
       "",
@@ -27,29 +28,38 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl files write haproxy --note \"new certificate\"",
       "  ssyncdctl files write haproxy --from /srv/haproxy.new",
       "",
-      "Exit codes: 0 live on all, 65 refused: the text says by whom and why,",
-      "75 not now: no majority, another change came first, or somebody still writes",
-      "a file, 77 --from is root's."
+      "Exit codes: 0 the version is live; 65 a member refused the version; 75 there is",
+      "no quorum, another change came first, or a file is still being written; 77 only",
+      "root may use --from."
     })
 final class FilesWriteCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
 
-  @Parameters(index = "0", paramLabel = "SET", description = "Which.")
+  @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
 
   @Option(
       names = "--from",
       paramLabel = "DIR",
-      description = "Take this directory's files: nobody's live files change before all agree.")
+      description =
+          "Publish the files in DIR instead. No live file changes until all members have accepted"
+              + " them.")
   private Optional<Path> from = Optional.empty();
 
-  @Option(names = "--note", paramLabel = "TEXT", description = "Why, for files history.")
+  @Option(
+      names = "--note",
+      paramLabel = "TEXT",
+      description = "A comment to show in files history.")
   private String note = "";
 
-  @Option(names = "--dry-run", description = "Have all members check it, and change nothing.")
+  @Option(
+      names = "--dry-run",
+      description = "Make all members check the files, but change nothing.")
   private boolean dryRun;
 
-  @Option(names = "--force", description = "Also if more than half of the files are gone.")
+  @Option(
+      names = "--force",
+      description = "Publish even if more than half of the files have been deleted.")
   private boolean force;
 
   @Override
@@ -58,6 +68,6 @@ final class FilesWriteCommand implements Callable<Integer> {
     ObjectNode request = Main.request("files-write").put("set", set).put("note", note);
     request.put("dryRun", dryRun).put("force", force);
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
-    return tool.print(tool.askForSteps(request, "writing " + set), FilesText::published);
+    return tool.print(tool.askForSteps(request, "publishing " + set), FilesText::published);
   }
 }

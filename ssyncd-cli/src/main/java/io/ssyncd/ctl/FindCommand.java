@@ -15,27 +15,30 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "find",
     description = {
-      "Where a client is stuck: its farm and backend or its table, since when, and which entry of"
-          + " the log put it there.",
+      "Shows which backend a client is assigned to, and since when.",
+      "The output names the farm, table or map, and the log entry that created the record."
     },
     footer = {
       "",
-      "KEY is a session's key as show prints it, or the name that reports call it by;",
-      "bytes that are no text as \\xNN. Keys that are passwords are not printed.",
+      "KEY is a session key, or the hidden-... name that show prints for a secret key.",
+      "Write non-printable bytes as \\xNN. Secret keys are never printed. Only root and",
+      "the group in control.secrets can search by a secret key.",
       "",
       "Examples:",
-      "  ssyncdctl find 10.0.0.7              a client by its address",
-      "  ssyncdctl find --kind http abc123    a session by its key",
+      "  ssyncdctl find 10.0.0.7             find a client by its address",
+      "  ssyncdctl find --kind http abc123   find a session by its key",
       "",
-      "Exit codes: 0 found, 1 nobody of that key or address is held,",
-      "75 the log cannot be read, 77 nobody, but not all keys could be looked at:",
-      "those that are passwords are for root and the group control.secrets."
+      "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
+      "but you may not search secret keys."
     })
 final class FindCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
   @Mixin private Who where = new Who();
 
-  @Parameters(index = "0", paramLabel = "KEY|ADDRESS", description = "Whom to find.")
+  @Parameters(
+      index = "0",
+      paramLabel = "KEY|ADDRESS",
+      description = "The session key or client address to search for.")
   private String who = "";
 
   @Override
@@ -43,12 +46,12 @@ final class FindCommand implements Callable<Integer> {
     Main tool = Objects.requireNonNull(main);
     ObjectNode request = Main.request("find").put("who", who);
     where.into(request);
-    Answer answer = tool.askPatiently(request, "reading the log");
+    Answer answer = tool.askPatiently(request, "reading the Raft log");
     tool.saySkipped(answer.result());
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (answer.exit() == Exit.NOT_FOUND) {
-      tool.err().println("ssyncdctl: nobody of that key or address is held");
+      tool.err().println("ssyncdctl: No record matches that key or address.");
     } else if (answer.exit() == Exit.OK) {
       tool.printUtf8(text(answer.result()));
     }
@@ -64,7 +67,7 @@ final class FindCommand implements Callable<Integer> {
       out.append(Prose.of("  ", "    ", since(match, document.path("log"))));
     }
     if (document.path("more").asBoolean()) {
-      out.append("\nand more; --kind and --scope narrow it down\n");
+      out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }
@@ -72,20 +75,26 @@ final class FindCommand implements Callable<Integer> {
   private static String since(JsonNode match, JsonNode log) {
     JsonNode since = match.path("since");
     if (!since.hasNonNull("index")) {
-      return "put there before index "
+      return "assigned before log index "
           + log.path("from").asLong()
-          + ", where the log begins (in the snapshot)";
+          + " (the oldest entry in the Raft log)";
     }
     String said =
-        "put there at index " + since.path("index").asLong() + ", " + Ages.second(since.path("at"));
+        "assigned at log index "
+            + since.path("index").asLong()
+            + ", "
+            + Ages.second(since.path("at"));
     if (!since.path("certain").asBoolean()) {
-      said += ", or before index " + log.path("from").asLong() + ", where the log begins";
+      said +=
+          ", or possibly before index "
+              + log.path("from").asLong()
+              + " (the oldest entry in the Raft log)";
     }
     JsonNode latest = match.path("latest");
     return latest.path("index").equals(since.path("index"))
         ? said
         : said
-            + "; last said at index "
+            + "; last updated at index "
             + latest.path("index").asLong()
             + ", "
             + Ages.second(latest.path("at"));

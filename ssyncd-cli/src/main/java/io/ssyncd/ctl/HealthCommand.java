@@ -12,14 +12,17 @@ import picocli.CommandLine.ParentCommand;
 /** {@code health}. */
 @Command(
     name = "health",
-    description = "One word for scripts: healthy, degraded, no-quorum, not-running or unknown.",
+    description = "Prints the cluster health as one word, for scripts.",
     footer = {
       "",
-      "Examples:",
-      "  ssyncdctl health                  one word",
-      "  ssyncdctl health >/dev/null || page-somebody",
+      "The word is healthy, degraded, no-quorum, not-running or unknown.",
       "",
-      "Exit codes: 0 healthy, 1 degraded, 2 no quorum, 3 not running, 4 unknown."
+      "Examples:",
+      "  ssyncdctl health",
+      "  ssyncdctl health >/dev/null || send-alert",
+      "",
+      "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 3 the daemon is not running; 4",
+      "unknown."
     })
 final class HealthCommand implements Callable<Integer> {
   private static final String[] WORDS = {"healthy", "degraded", "no-quorum"};

@@ -16,8 +16,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "history",
     description = {
-      "What became of a client's records, as far back as this host's log goes: at which index, when"
-          + " by the leader's clock, and what it was from then on.",
+      "Lists the past changes to a client's records.",
+      "The history goes back as far as this member's Raft log. Each line gives the log index, the"
+          + " time by the leader's clock, and the new value."
     },
     footer = {
       "",
@@ -25,21 +26,25 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl history 10.0.0.7",
       "  ssyncdctl history --limit 5 --scope shop abc123",
       "",
-      "Exit codes: 0 found, 1 the log names nobody of that key or address,",
-      "75 it cannot be read, 77 as of find."
+      "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
+      "but you may not search secret keys."
     })
 final class HistoryCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
   @Mixin private Who where = new Who();
 
-  @Parameters(index = "0", paramLabel = "KEY|ADDRESS", description = "Whose, as in find.")
+  @Parameters(
+      index = "0",
+      paramLabel = "KEY|ADDRESS",
+      description = "The session key or client address, as for find.")
   private String who = "";
 
   @Option(
       names = "--limit",
       paramLabel = "N",
       defaultValue = "50",
-      description = "How many changes of each record, the newest (${DEFAULT-VALUE}; up to 1000).")
+      description =
+          "List the newest N changes of each record (default: ${DEFAULT-VALUE}; maximum: 1000).")
   private int limit = 50;
 
   @Override
@@ -47,15 +52,16 @@ final class HistoryCommand implements Callable<Integer> {
     Main tool = Objects.requireNonNull(main);
     ObjectNode request = Main.request("history").put("who", who).put("limit", limit);
     where.into(request);
-    Answer answer = tool.askPatiently(request, "reading the log");
+    Answer answer = tool.askPatiently(request, "reading the Raft log");
     tool.saySkipped(answer.result());
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (answer.exit() == Exit.NOT_FOUND) {
       tool.err()
           .println(
-              "ssyncdctl: the log names nobody of that key or address; it begins at index "
-                  + answer.result().path("log").path("from").asLong());
+              "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
+                  + answer.result().path("log").path("from").asLong()
+                  + ".");
     } else if (answer.exit() == Exit.OK) {
       tool.printUtf8(text(answer.result()));
     }
@@ -65,13 +71,15 @@ final class HistoryCommand implements Callable<Integer> {
   static String text(JsonNode document) {
     StringBuilder out = new StringBuilder();
     JsonNode log = document.path("log");
-    out.append("the log goes from index ").append(log.path("from").asLong());
-    out.append(" to ").append(log.path("to").asLong()).append('\n');
+    out.append("The Raft log covers index ").append(log.path("from").asLong());
+    out.append(" to ").append(log.path("to").asLong()).append(".\n");
     for (JsonNode record : document.path("records")) {
       out.append('\n');
       out.append(Prose.of("", "  ", RecordText.place(record)));
       if (record.path("older").asLong() > 0) {
-        out.append("  ").append(record.path("older").asLong()).append(" older ones: --limit\n");
+        out.append("  ")
+            .append(record.path("older").asLong())
+            .append(" older changes are omitted. Raise --limit to list them.\n");
       }
       for (JsonNode change : record.path("changes")) {
         out.append(
@@ -86,13 +94,13 @@ final class HistoryCommand implements Callable<Integer> {
                 RecordText.value(change)));
       }
       if (record.path("changes").isEmpty()) {
-        out.append("  not since the log begins: it is in the snapshot alone\n");
+        out.append("  The record has not changed since the oldest entry in the Raft log.\n");
       } else if (!record.path("held").asBoolean()) {
-        out.append("  it is not held now\n");
+        out.append("  The record no longer exists.\n");
       }
     }
     if (document.path("more").asBoolean()) {
-      out.append("\nand more records; --kind and --scope narrow it down\n");
+      out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }

@@ -84,7 +84,7 @@ final class HostFacts {
       try {
         all.append(said(command));
       } catch (IOException e) {
-        all.append("is not here, or does not say\n");
+        all.append("The program is not installed or did not respond.\n");
       }
     }
     return all.toString();
@@ -108,7 +108,8 @@ final class HostFacts {
     try (InputStream in = process.getInputStream()) {
       String text = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);
       if (late.isDone()) {
-        throw new IOException(command.get(0) + " did not end in " + PATIENCE.toSeconds() + " s");
+        throw new IOException(
+            command.get(0) + " did not exit within " + PATIENCE.toSeconds() + " s");
       }
       return text;
     } finally {

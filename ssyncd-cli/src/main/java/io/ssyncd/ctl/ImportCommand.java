@@ -16,27 +16,32 @@ import picocli.CommandLine.ParentCommand;
     name = "import",
     sortOptions = false,
     description = {
-      "Takes sessions and recent entries over from the master of an old pair.",
-      "As its backup would, on the leader. Without an option: what it holds now.",
+      "Imports sessions and xt_recent entries from the C++ ssyncd.",
+      "Run the command on the leader, which connects to the legacy master as its backup. By"
+          + " default, the command imports the legacy master's current records and exits.",
       ""
     },
     footer = {
       "",
+      "The legacy protocol does not report the age of xt_recent entries or mark the",
+      "end of a transfer. The final report lists what remains uncertain. For the",
+      "procedure, see docs/migration/from-cpp-ssyncd.md.",
+      "",
       "Examples:",
-      "  ssyncdctl import 10.0.0.1:7777             what it holds now",
-      "  ssyncdctl import 10.0.0.1:7777 --follow    and what happens, until Ctrl-C",
-      "  ssyncdctl import 10.0.0.1:7777 --for 10m   the same for ten minutes",
+      "  ssyncdctl import 10.0.0.1:7777             import the current records",
+      "  ssyncdctl import 10.0.0.1:7777 --follow    keep importing until Ctrl-C",
+      "  ssyncdctl import 10.0.0.1:7777 --for 10m   keep importing for ten minutes",
       "",
-      "The old protocol says neither how old recent entries are nor when its answer is",
-      "whole; the report says what is not known. The way is in docs/migration/from-cpp-ssyncd.md.",
-      "",
-      "Exit codes: 0 done, 65 something was refused, 75 this node does not lead,",
-      "the old master cannot be reached, or an import runs already."
+      "Exit codes: 0 success; 65 some records were refused; 75 this member is not the",
+      "leader, the legacy master is unreachable, or another import is running."
     })
 final class ImportCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
 
-  @Parameters(index = "0", paramLabel = "ADDRESS:PORT", description = "The old master's.")
+  @Parameters(
+      index = "0",
+      paramLabel = "ADDRESS:PORT",
+      description = "The address and port of the legacy master.")
   private String master = "";
 
   @CommandLine.ArgGroup private @Nullable Until until;
@@ -46,7 +51,7 @@ final class ImportCommand implements Callable<Integer> {
     @Option(
         names = "--follow",
         required = true,
-        description = "Take what happens as well, until you stop it.")
+        description = "Keep importing new changes until interrupted.")
     private boolean follow;
 
     @Option(
@@ -54,7 +59,7 @@ final class ImportCommand implements Callable<Integer> {
         required = true,
         paramLabel = "DURATION",
         converter = Span.class,
-        description = "The same for that long, such as 90s, 10m or 2h.")
+        description = "Keep importing new changes for this duration, such as 90s, 10m or 2h.")
     private @Nullable Duration time;
   }
 
@@ -62,7 +67,8 @@ final class ImportCommand implements Callable<Integer> {
       names = "--hz",
       paramLabel = "N",
       description =
-          "Jiffies a second of the old master's kernel (250): grep CONFIG_HZ= /boot/config-*.")
+          "The timer frequency of the legacy master's kernel (default: 250). To find it, run grep"
+              + " CONFIG_HZ= /boot/config-* on that host.")
   private int hz;
 
   @Override

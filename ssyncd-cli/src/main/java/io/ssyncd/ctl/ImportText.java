@@ -68,7 +68,11 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
       asked.say();
       boolean unused = over.await(ENDING.toMillis(), TimeUnit.MILLISECONDS);
     } catch (IOException gone) {
-      tool.err().println("ssyncdctl: what was told last, for the daemon is gone: " + gone);
+      tool.err()
+          .println(
+              "ssyncdctl: Lost the connection to the daemon ("
+                  + IoReason.of(gone)
+                  + "). Showing its last progress report.");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -97,7 +101,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
             report.path("connected").asBoolean() ? "connected" : "not connected",
             count(report, "http"),
             count(report, "recent"),
-            report.path("complete").asBoolean() ? "up to date" : "being told of all",
+            report.path("complete").asBoolean() ? "up to date" : "receiving existing records",
             report.path("seconds").asLong());
   }
 
@@ -113,18 +117,18 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
   static List<String> report(JsonNode report) {
     List<String> lines = new ArrayList<>();
     lines.add(
-        "old master %s: %s, %d s, %s"
+        "legacy master %s: %s, %d s, %s"
             .formatted(
                 Foreign.shown(report.path("master").asText()),
                 times(report.path("connections").asLong()),
                 report.path("seconds").asLong(),
                 report.path("complete").asBoolean()
-                    ? "has told of all that it holds"
-                    : "has not told of all that it holds"));
+                    ? "all records received"
+                    : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
       JsonNode counts = report.path(kind);
       lines.add(
-          "%s: %d frames: %d added, %d updated, %d unchanged, %d thinned, %d older, %d expired"
+          "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
                   counts.path("frames").asLong(),
@@ -135,7 +139,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
                   counts.path("older").asLong(),
                   counts.path("expired").asLong()));
       lines.add(
-          "  deletions: %d made, %d wait, %d not made"
+          "  deletions: %d applied, %d pending, %d not applied"
               .formatted(
                   counts.path("removed").asLong(),
                   counts.path("held").asLong(),
@@ -144,7 +148,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue().asLong());
       }
     }
-    lines.add("clears ignored: " + report.path("clearsIgnored").asLong());
+    lines.add("ignored requests to clear all records: " + report.path("clearsIgnored").asLong());
     for (JsonNode scope : report.path("scopes")) {
       lines.add(
           "%s %s: %d"

@@ -46,7 +46,7 @@ final class JsonText {
       JsonToken first = parser.nextToken();
       JsonNode node = first == null ? MissingNode.getInstance() : value(parser, first);
       if (parser.nextToken() != null) {
-        throw new JsonParseException(parser, "more than one document");
+        throw new JsonParseException(parser, "unexpected text after the JSON document");
       }
       return node;
     }
@@ -57,7 +57,7 @@ final class JsonText {
     try (JsonGenerator generator = FACTORY.createGenerator(out)) {
       write(document, generator);
     } catch (IOException e) {
-      throw new UncheckedIOException("memory takes what is written", e);
+      throw new UncheckedIOException("cannot write JSON to a string", e);
     }
     return out.toString();
   }
@@ -107,7 +107,7 @@ final class JsonText {
       case VALUE_TRUE -> NODES.booleanNode(true);
       case VALUE_FALSE -> NODES.booleanNode(false);
       case VALUE_NULL -> NODES.nullNode();
-      default -> throw new JsonParseException(parser, "no value: " + token);
+      default -> throw new JsonParseException(parser, "expected a JSON value, but found " + token);
     };
   }
 

@@ -31,21 +31,22 @@ import picocli.CommandLine.Spec;
     name = "ssyncdctl",
     versionProvider = Version.class,
     sortOptions = false,
-    description = {"Asks and tells the ssyncd of this host.", ""},
+    description = {"Inspects and controls the ssyncd daemon on this host.", ""},
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl status                  who leads, is all in sync, what is wrong",
-      "  ssyncdctl count http              sessions per farm and service",
-      "  ssyncdctl write http f1           bring this host's Pound of farm f1 up",
-      "  ssyncdctl switch master           make this node the leader",
-      "  ssyncdctl member add lb4 10.0.0.4:7777   take a fourth balancer in",
-      "  ssyncdctl write --help            examples and exit codes of one verb",
+      "  ssyncdctl status                         show whether a failover is safe",
+      "  ssyncdctl count http                     count sessions by farm and service",
+      "  ssyncdctl write http shop                restore farm shop into Pound",
+      "  ssyncdctl switch master                  make this member the leader",
+      "  ssyncdctl member add lb4 10.0.0.4:7777   add a fourth balancer",
+      "  ssyncdctl help write                     explain one command",
       "",
-      "Exit codes: 0 done; status and health: 1 degraded, 2 no quorum,",
-      "3 not running, 4 unknown: no permission, or no answer that is one;",
-      "others: 64 usage, 65 something was refused, 69 not running, 75 try again,",
-      "77 no permission."
+      "Exit codes: status and health exit with 0 if healthy, 1 if degraded, 2 without",
+      "a quorum, 3 if the daemon is not running, and 4 if the state is unknown. Other",
+      "commands exit with 0 on success, 64 on wrong usage, 65 if refused, 69 if the",
+      "daemon is not running, 75 if you should retry later, and 77 if permission is",
+      "denied."
     })
 public final class Main implements Runnable {
   /** A daemon waits for the cluster for 10 s at most before it answers. */
@@ -71,7 +72,8 @@ public final class Main implements Runnable {
       paramLabel = "PATH",
       scope = ScopeType.INHERIT,
       defaultValue = "${env:SSYNCD_SOCKET:-/run/ssyncd/ssyncd.sock}",
-      description = "The daemon's control socket ($SSYNCD_SOCKET, else ${DEFAULT-VALUE}).")
+      description =
+          "The daemon's control socket (default: $SSYNCD_SOCKET, or else ${DEFAULT-VALUE}).")
   private Path socket = Path.of("");
 
   @Option(
@@ -79,21 +81,21 @@ public final class Main implements Runnable {
       paramLabel = "text|json",
       scope = ScopeType.INHERIT,
       defaultValue = "text",
-      description = "How to answer (${DEFAULT-VALUE}).")
+      description = "The output format (default: ${DEFAULT-VALUE}).")
   private Format format = Format.TEXT;
 
   @Option(
       names = {"-h", "--help"},
       usageHelp = true,
       scope = ScopeType.INHERIT,
-      description = "Say how, with examples.")
+      description = "Show this help, with examples.")
   @SuppressWarnings("UnusedVariable") // picocli acts on it
   private boolean help;
 
   @Option(
       names = {"-V", "--version"},
       versionHelp = true,
-      description = "Say which version this is.")
+      description = "Print the version.")
   @SuppressWarnings("UnusedVariable") // picocli acts on it
   private boolean version;
 
@@ -180,7 +182,7 @@ public final class Main implements Runnable {
 
   @Override
   public void run() {
-    throw new ParameterException(spec.commandLine(), "which verb?");
+    throw new ParameterException(spec.commandLine(), "a command is required");
   }
 
   boolean json() {
@@ -278,8 +280,9 @@ public final class Main implements Runnable {
   void saySkipped(JsonNode answer) {
     if (answer.path("secretsSkipped").asBoolean()) {
       err.println(
-          "ssyncdctl: keys that are passwords were not looked at; root may, and the group"
-              + " control.secrets.\nEverybody may give the name hidden-... that show prints.");
+          "ssyncdctl: Secret session keys were not searched. Only root and the group in"
+              + " control.secrets may search them.\n"
+              + "Any user can search by the hidden-... name that ssyncdctl show prints.");
     }
   }
 

@@ -15,20 +15,19 @@ import picocli.CommandLine.ParentCommand;
 /** {@code maintenance}. */
 @Command(
     name = "maintenance",
-    description = {
-      "Takes this host out of service while its daemon goes on, or puts it back.",
-    },
+    description = "Turns maintenance mode on or off for this member.",
     footer = {
       "",
-      "Out of service, a member keeps up with the others, and neither leads nor draws",
-      "the address, until it is put back: after a restart too. Where leadership",
-      "follows the address, move the address first.",
+      "In maintenance mode, a member keeps replicating, but does not become leader or",
+      "take the VIP. The mode survives a restart. If leadership follows the VIP, move",
+      "the VIP to another host first.",
       "",
       "Examples:",
-      "  ssyncdctl maintenance on          before work on this host's Pound",
-      "  ssyncdctl maintenance off         when it may serve again",
+      "  ssyncdctl maintenance on    run before you work on this host's Pound",
+      "  ssyncdctl maintenance off   let this member serve again",
       "",
-      "Exit codes: 0 done, 75 not: nobody else serves, and it says why."
+      "Exit codes: 0 success; 75 no other member took over. The error message gives",
+      "the reason."
     })
 final class MaintenanceCommand implements Callable<Integer> {
   /** Which way. */
@@ -45,10 +44,15 @@ final class MaintenanceCommand implements Callable<Integer> {
 
   @ParentCommand private @Nullable Main main;
 
-  @Parameters(index = "0", paramLabel = "on|off", description = "Out of service, or back.")
+  @Parameters(
+      index = "0",
+      paramLabel = "on|off",
+      description = "Whether to enter or leave maintenance mode.")
   private To to = To.ON;
 
-  @Option(names = "--force", description = "Go out of service even if no other member is ready.")
+  @Option(
+      names = "--force",
+      description = "Enter maintenance mode even if no other member is ready.")
   private boolean force;
 
   @Option(
@@ -56,7 +60,9 @@ final class MaintenanceCommand implements Callable<Integer> {
       paramLabel = "DURATION",
       defaultValue = "60s",
       converter = Span.class,
-      description = "How long to wait for another member, such as 5m (${DEFAULT-VALUE}).")
+      description =
+          "How long to wait for another member to take over, such as 5m (default:"
+              + " ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);
 
   @Override
@@ -75,11 +81,11 @@ final class MaintenanceCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (to == To.OFF) {
-      tool.printUtf8("this host may serve again\n");
+      tool.printUtf8("Maintenance mode is off. This member can serve again.\n");
     } else {
       tool.printUtf8(
-          (successor.isEmpty() ? "" : Foreign.shown(successor) + " serves; ")
-              + "this host is out of service until ssyncdctl maintenance off\n");
+          (successor.isEmpty() ? "" : Foreign.shown(successor) + " is serving. ")
+              + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
     if (answer.result().hasNonNull("forced")) {
       tool.err().println(Foreign.shown(answer.result().path("forced").asText()));

@@ -15,20 +15,20 @@ import picocli.CommandLine.Spec;
 /** {@code member add} and {@code member remove}. */
 @Command(
     name = "member",
-    description = "Takes a member into the cluster, or out of it.",
-    subcommands = {MemberCommand.Add.class, MemberCommand.Remove.class})
+    subcommands = {MemberCommand.Add.class, MemberCommand.Remove.class},
+    description = "Adds a member to the cluster, or removes one.")
 final class MemberCommand implements Runnable {
   @ParentCommand private @Nullable Main main;
   @Spec private CommandSpec spec = CommandSpec.create();
 
   @Override
   public void run() {
-    throw new ParameterException(spec.commandLine(), "add or remove? member --help says how");
+    throw new ParameterException(spec.commandLine(), "a subcommand is required: add or remove");
   }
 
   private int ask(ObjectNode request, String done) throws ControlException {
     Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.ask(request);
+    Answer answer = tool.askForSteps(request, "changing the membership");
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     } else {
@@ -40,31 +40,35 @@ final class MemberCommand implements Runnable {
   /** {@code member add}. */
   @Command(
       name = "add",
-      description = {
-        "Takes a member in, or gives a member a new address.",
-        "member add NAME HOST:PORT [--witness]"
-      },
+      description = {"Adds a member, or changes an existing member's address."},
       footer = {
+        "",
+        "The new member needs an empty data directory, and a configuration that lists",
+        "itself and at least one other member. It copies the replicated state",
+        "automatically, and becomes a voter when it has caught up.",
         "",
         "Examples:",
         "  ssyncdctl member add lb4 10.0.0.4:7777",
         "  ssyncdctl member add w1 10.0.0.9:7777 --witness",
         "",
-        "It needs an empty data directory and a configuration that names itself and at",
-        "least one other member. It fills itself, and votes once it has caught up.",
-        "",
-        "Exit codes: 0 done, 64 no such address, 75 no quorum, or another change runs."
+        "Exit codes: 0 success; 64 invalid address; 75 there is no quorum, or another",
+        "membership change is in progress."
       })
   static final class Add implements Callable<Integer> {
     @ParentCommand private @Nullable MemberCommand member;
 
-    @Parameters(index = "0", paramLabel = "NAME", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "NAME", description = "The member's name.")
     private String name = "";
 
-    @Parameters(index = "1", paramLabel = "HOST:PORT", description = "Where its log listens.")
+    @Parameters(
+        index = "1",
+        paramLabel = "HOST:PORT",
+        description = "The address on which the member listens for cluster traffic.")
     private String address = "";
 
-    @Option(names = "--witness", description = "It votes only, and keeps no Pound.")
+    @Option(
+        names = "--witness",
+        description = "Add a witness, which votes but never serves clients.")
     private boolean witness;
 
     @Override
@@ -75,33 +79,31 @@ final class MemberCommand implements Runnable {
                   .put("name", name)
                   .put("address", address)
                   .put("witness", witness),
-              name + " is a member now; start ssyncd there");
+              name + " is now a member. Start ssyncd on that host.");
     }
   }
 
   /** {@code member remove}. */
   @Command(
       name = "remove",
-      description = {
-        "Takes a member out; one that leads hands over first.",
-        "member remove NAME [--force]"
-      },
+      description = "Removes a member. A leader hands over before it is removed.",
       footer = {
         "",
         "Examples:",
-        "  ssyncdctl member remove lb2       dead or alive",
+        "  ssyncdctl member remove lb2   works whether lb2 is up or down",
         "",
-        "Exit codes: 0 done, 75 refused, for the rest would be without a majority."
+        "Exit codes: 0 success; 75 refused, because the remaining members would have no",
+        "quorum."
       })
   static final class Remove implements Callable<Integer> {
     @ParentCommand private @Nullable MemberCommand member;
 
-    @Parameters(index = "0", paramLabel = "NAME", description = "Its name.")
+    @Parameters(index = "0", paramLabel = "NAME", description = "The member's name.")
     private String name = "";
 
     @Option(
         names = "--force",
-        description = "Also if the rest is then without a majority in reach.")
+        description = "Remove the member even if the remaining reachable members have no quorum.")
     private boolean force;
 
     @Override
@@ -109,7 +111,7 @@ final class MemberCommand implements Runnable {
       return Objects.requireNonNull(member)
           .ask(
               Main.request("member-remove").put("name", name).put("force", force),
-              name + " is no member any more");
+              name + " was removed from the cluster.");
     }
   }
 }

@@ -9,13 +9,17 @@ import picocli.CommandLine.ParentCommand;
 /** {@code members}. */
 @Command(
     name = "members",
-    description = "The members of the cluster: where they are, how far, and whether they answer.",
+    description = "Lists the members with their roles, lag and addresses.",
     footer = {
       "",
-      "Examples:",
-      "  ssyncdctl members                 a line for each",
+      "APPLIED is the index of the last log entry that the member has applied. LAG is",
+      "the number of log entries that it is behind. CLOCK is how far its clock is",
+      "ahead of this host's.",
       "",
-      "Exit codes: 0 told, whatever state they are in; see status and health."
+      "Examples:",
+      "  ssyncdctl members   print one line for each member",
+      "",
+      "Exit codes: 0 even if members are down. Use status or health for monitoring."
     })
 final class MembersCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;

@@ -26,7 +26,7 @@ final class Nothing implements ItemPrinter {
     boolean map = kind.equals(KindWord.NFT) && scope.isPresent();
     String what =
         scope
-            .map(name -> "nothing of " + nouns.scope() + " " + name)
+            .map(name -> "no records of " + nouns.scope() + " " + name)
             .orElse("no " + nouns.records());
     return map || tool.isRead() ? new Nothing(tool, what, out) : out;
   }
@@ -41,7 +41,7 @@ final class Nothing implements ItemPrinter {
   public void end() {
     out.end();
     if (!any) {
-      tool.err().println("ssyncdctl: the cluster holds " + what);
+      tool.err().println("ssyncdctl: The cluster holds " + what + ".");
     }
   }
 }

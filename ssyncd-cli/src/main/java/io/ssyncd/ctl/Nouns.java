@@ -11,12 +11,12 @@ record Nouns(String scope, String records, String cleared) {
   static Nouns of(String kind) {
     return switch (kind) {
       case KindWord.HTTP ->
-          new Nouns("farm", "HTTP sessions", "sessions went out of this host's Pound");
+          new Nouns("farm", "HTTP sessions", "sessions removed from this host's Pound");
       case KindWord.RECENT ->
-          new Nouns("table", "recent entries", "rows went out of this host's kernel");
+          new Nouns("table", "recent entries", "entries removed from this host's kernel");
       case KindWord.NFT ->
-          new Nouns("map", "nft elements", "elements went out of this host's kernel");
-      default -> new Nouns("table", kind + " entries", "records went out of this host");
+          new Nouns("map", "nft elements", "elements removed from this host's kernel");
+      default -> new Nouns("table", kind + " entries", "records removed from this host");
     };
   }
 

@@ -42,7 +42,7 @@ final class Patience implements AutoCloseable {
     } catch (InterruptedException e) {
       // The answer came in time.
     } catch (IOException e) {
-      throw new AssertionError("closing a socket cannot fail half-way", e);
+      throw new AssertionError("cannot close the control socket after a timeout", e);
     }
   }
 

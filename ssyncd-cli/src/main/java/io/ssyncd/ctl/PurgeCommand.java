@@ -20,28 +20,29 @@ import picocli.CommandLine.Spec;
     name = "purge",
     sortOptions = false,
     description = {
-      "Makes the cluster forget somebody for good: in its tables and on its disks.",
-      "The records go from all members and from the kernel's tables and maps, and the logs and"
-          + " snapshots of all members move on until no file holds them. Takes some seconds.",
-      "A Pound cannot delete: its own session stays until it expires, and is told of again when"
-          + " its client comes back. Files of snapshot save are yours."
+      "Erases selected records from the memory and disks of all members.",
+      "The records are also removed from kernel tables and maps. Every member then compacts its"
+          + " Raft log and snapshots until no file contains them, which takes a few seconds.",
+      "Pound cannot delete a session. Its copy stays until it expires, and is replicated again if"
+          + " the client returns. Files made by snapshot save are not changed."
     },
     footer = {
       "",
+      "Other users of this host can see your command line. For a secret session key,",
+      "pass the hidden-... name that show prints. These names change when the daemon",
+      "restarts.",
+      "",
       "Examples:",
-      "  ssyncdctl purge --address 192.0.2.7 --dry-run    what there is of a client",
-      "  ssyncdctl purge --address 192.0.2.7              forget it",
-      "  ssyncdctl purge --key 1a2b3c4d                   a key by its name in reports",
-      "  ssyncdctl purge --older-than 30d --scope shop    of one farm or table",
+      "  ssyncdctl purge --address 192.0.2.7 --dry-run   count a client's records",
+      "  ssyncdctl purge --address 192.0.2.7             erase a client's records",
+      "  ssyncdctl purge --key 1a2b3c4d                  erase one session",
+      "  ssyncdctl purge --older-than 30d --scope shop   erase old records of a farm",
       "",
-      "Others on this host can see a command line: give a key that is a password by",
-      "the name that show and reports have for it.",
-      "",
-      "Exit codes: 0 no member's files hold it any more, 1 no session has that name",
-      "(they are new when the daemon starts), 65 it stays with a program that cannot",
-      "take it out, 75 no quorum, or not all members yet: purge again when those that",
-      "were away are back; 77 there was nothing, but keys that are passwords are for",
-      "root and the group control.secrets to look at."
+      "Exit codes: 0 no member's files contain the records; 1 no session has that",
+      "hidden-... name; 65 a program that uses the records cannot delete them; 75",
+      "there is no quorum, or some members have not finished, so purge again when all",
+      "members are up; 77 nothing matched, but only root and the group in",
+      "control.secrets may search secret keys."
     })
 final class PurgeCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -50,28 +51,32 @@ final class PurgeCommand implements Callable<Integer> {
   @Option(
       names = "--key",
       paramLabel = "KEY",
-      description = "HTTP sessions of this key, or of this name of a key; \\xNN is a byte.")
+      description =
+          "Erase HTTP sessions with this key or hidden-... name. Write non-printable bytes as"
+              + " \\xNN.")
   private @Nullable String key;
 
   @Option(
       names = "--address",
       paramLabel = "ADDRESS",
-      description = "Entries of this client, and HTTP sessions whose key is its address.")
+      description =
+          "Erase the records of this client address, including HTTP sessions keyed by the address.")
   private @Nullable String address;
 
   @Option(
       names = "--older-than",
       paramLabel = "AGE",
       converter = Span.Age.class,
-      description = "Records that were last used so long ago: 90s, 15m, 12h, 30d.")
+      description =
+          "Erase records that have been unused for this long, such as 90s, 15m, 12h or 30d.")
   private @Nullable Duration olderThan;
 
   @Mixin private Who where = new Who();
 
-  @Option(names = "--dry-run", description = "Count them, and change nothing.")
+  @Option(names = "--dry-run", description = "Count the matching records, and change nothing.")
   private boolean dryRun;
 
-  @Option(names = "--yes", description = "Do not ask.")
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
   @Override
@@ -79,11 +84,11 @@ final class PurgeCommand implements Callable<Integer> {
     Main tool = Objects.requireNonNull(main);
     ObjectNode request = request();
     if (!dryRun && !yes && Terminal.own().in()) {
-      Answer found = tool.askPatiently(request.deepCopy().put("dryRun", true), "looking");
+      Answer found = tool.askPatiently(request.deepCopy().put("dryRun", true), "searching");
       tool.saySkipped(found.result());
-      String question = "purge " + records(found.result()) + " from the whole cluster?";
+      String question = "Purge " + records(found.result()) + " from all members?";
       if (!Question.agreed(false, question, tool.err())) {
-        tool.err().println("nothing was purged");
+        tool.err().println("Cancelled. No records were purged.");
         return 0;
       }
     }
@@ -94,7 +99,7 @@ final class PurgeCommand implements Callable<Integer> {
 
   private ObjectNode request() {
     if (key == null && address == null && olderThan == null) {
-      throw wrong("purge what? --key, --address or --older-than; clear drops everything");
+      throw wrong("--key, --address or --older-than is required; to delete all records, use clear");
     }
     ObjectNode request = Main.request("purge");
     if (key != null) {
@@ -119,11 +124,19 @@ final class PurgeCommand implements Callable<Integer> {
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(records(result)).append('\n');
     JsonNode members = result.path("members");
-    line(out, members.path("done"), "no file holds them any more on ");
-    line(out, members.path("open"), "NOT YET rid of them, purge again if it stays so: ");
-    line(out, members.path("away"), "NOT IN REACH, its files hold them, purge again then: ");
+    line(out, members.path("done"), "Erased from disk on: ");
     line(
-        out, result.path("stays"), "NOT GONE from where they are used, and told anew from there: ");
+        out,
+        members.path("open"),
+        "NOT YET erased from disk on these members (purge again to confirm): ");
+    line(
+        out,
+        members.path("away"),
+        "NOT ERASED on these unreachable members (purge again when they return): ");
+    line(
+        out,
+        result.path("stays"),
+        "NOT REMOVED from these places, so the records will be replicated again: ");
     return out.toString();
   }
 

@@ -10,14 +10,11 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "quit",
     description = {
-      "Ends the daemon; a leader hands leadership on first.",
-      "Returns once the process has ended, or after 15 s; with datasets 135 s."
+      "Stops the daemon, even if no other member can take over.",
+      "A leader tries to hand over first. The command waits up to 15 s for the process to exit, or"
+          + " up to 135 s if datasets are configured."
     },
-    footer = {
-      "",
-      "Examples:",
-      "  ssyncdctl quit                    before maintenance of this host"
-    })
+    footer = {"", "Examples:", "  ssyncdctl quit   stop the daemon on this host"})
 final class QuitCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
 
@@ -25,7 +22,7 @@ final class QuitCommand implements Callable<Integer> {
   public Integer call() throws ControlException {
     Main tool = Objects.requireNonNull(main);
     Answer answer = tool.ask(Main.request("quit"));
-    DaemonEnd.await(answer.result());
+    DaemonEnd.await(tool, answer.result());
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     }

@@ -20,7 +20,7 @@ final class RecordText {
   static String key(JsonNode record) {
     return record.hasNonNull("key")
         ? "key " + Foreign.letters(record.path("key").asText())
-        : "session " + record.path("name").asText() + " (its key is a secret)";
+        : "session " + record.path("name").asText() + " (secret key hidden)";
   }
 
   /** What it says: the backend, when a client was seen, or what the daemon has of it in words. */
@@ -34,7 +34,8 @@ final class RecordText {
     if (record.has("stampsMs")) {
       JsonNode stamps = record.path("stampsMs");
       return stamps.size()
-          + " packets, from "
+          + (stamps.size() == 1 ? " packet" : " packets")
+          + ", from "
           + Ages.second(stamps.path(0).asLong())
           + " to "
           + Ages.second(record.path("lastSeenMs").asLong());

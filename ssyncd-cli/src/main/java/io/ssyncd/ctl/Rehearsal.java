@@ -35,25 +35,11 @@ final class Rehearsal {
           new String[] {"start", "http", "shop"});
 
   private static final String STATUS =
-      "{'version':1,'node':'lb1','role':'leader','state':'INGESTING',"
-          + "'stateSince':'2026-01-01T00:00:00.123Z','leader':'lb1','term':3,'epoch':88,"
-          + "'quorum':true,'inSync':true,'commitIndex':912,'appliedIndex':912,'digest':'9f',"
-          + "'members':[{'name':'lb1','address':'10.0.0.1:7777','role':'leader','reachable':true,"
-          + "'appliedIndex':912,'lagEntries':0,'lagMs':0,'clockOffsetMs':0.4}],"
-          + "'sessions':{'http':{'shop':1000},'recent':{'T1':12}},"
-          + "'sources':[{'kind':'http','scope':'shop','connected':true,'started':true,"
-          + "'ingesting':true,'events':5,'notAdopted':1}],"
-          + "'sinks':[{'kind':'http','scope':'shop','state':'VERIFIED',"
-          + "'lastWrite':'2026-01-01T00:00:00Z','lastReport':[{'kind':'http','scope':'shop',"
-          + "'applied':1,'unchanged':2,'removed':0,'refused':0,'mismatched':0,'extra':0}]}],"
-          + "'keepalived':{'track':100,'trackWhy':'ready','vip':'here','instances':{'VI':'MASTER'}},"
-          + "'materialise':{'sinks':[]},'warnings':[{'code':'two-nodes','text':'two"
+      "{'version':1,'node':'lb1','role':'leader','state':'INGESTING','stateSince':'2026-01-01T00:00:00.123Z','leader':'lb1','term':3,'epoch':88,'quorum':true,'inSync':true,'commitIndex':912,'appliedIndex':912,'digest':'9f','members':[{'name':'lb1','address':'10.0.0.1:7777','role':'leader','reachable':true,'appliedIndex':912,'lagEntries':0,'lagMs':0,'clockOffsetMs':0.4}],'sessions':{'http':{'shop':1000},'recent':{'T1':12}},'sources':[{'kind':'http','scope':'shop','connected':true,'started':true,'ingesting':true,'events':5,'notAdopted':1}],'sinks':[{'kind':'http','scope':'shop','state':'VERIFIED','lastWrite':'2026-01-01T00:00:00Z','lastReport':[{'kind':'http','scope':'shop','applied':1,'unchanged':2,'removed':0,'refused':0,'mismatched':0,'extra':0}]}],'keepalived':{'track':100,'trackWhy':'ready','vip':'here','instances':{'VI':'MASTER'}},'materialise':{'sinks':[]},'warnings':[{'code':'two-nodes','text':'two"
           + " members'}],'mode':'master'}";
 
   private static final String ITEM =
-      "{'item':{'kind':'http','scope':'shop','listener':0,'service':0,'key':'k','name':'0a',"
-          + "'address':'10.0.0.9','lastAccessMs':1000,'count':1,"
-          + "'services':[{'listener':0,'service':0,'count':1}]}}\n";
+      "{'item':{'kind':'http','scope':'shop','listener':0,'service':0,'key':'k','name':'0a','address':'10.0.0.9','lastAccessMs':1000,'count':1,'services':[{'listener':0,'service':0,'count':1}]}}\n";
 
   private Rehearsal() {}
 
@@ -96,7 +82,7 @@ final class Rehearsal {
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
-        throw new AssertionError("nothing goes wrong on a socket of one's own", e);
+        throw new AssertionError("I/O failed on the temporary socket for class-data training", e);
       }
     }
   }

@@ -13,18 +13,17 @@ import picocli.CommandLine.ParentCommand;
 /** {@code reload}. */
 @Command(
     name = "reload",
-    description = {
-      "Has the daemon read its configuration file again, and says what is new.",
-    },
+    description = "Makes the daemon reload its configuration file.",
     footer = {
       "",
-      "What can change while the daemon runs does; the keys that need a restart are",
-      "named. A file with an error changes nothing.",
+      "The daemon applies the settings that can change at run time, and lists the keys",
+      "that need a restart. If the file has an error, no setting changes.",
       "",
       "Examples:",
-      "  ssyncdctl reload                  after a change of ssyncd.conf",
+      "  ssyncdctl reload   run after you edit ssyncd.conf",
       "",
-      "Exit codes: 0 done, 65 something could not be had, 78 an error in the file."
+      "Exit codes: 0 success; 65 a setting could not be applied; 78 the file has an",
+      "error."
     })
 final class ReloadCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -32,7 +31,7 @@ final class ReloadCommand implements Callable<Integer> {
   @Override
   public Integer call() throws ControlException {
     Main tool = Objects.requireNonNull(main);
-    return tool.print(tool.ask(Main.request("reload")), ReloadCommand::text);
+    return tool.print(tool.askForSteps(Main.request("reload"), "reloading"), ReloadCommand::text);
   }
 
   private static String text(JsonNode result) {
@@ -41,7 +40,7 @@ final class ReloadCommand implements Callable<Integer> {
     line(out, "needs a restart: ", result.path("restart"));
     result.path("failed").forEach(each -> out.append("failed: " + shown(each) + "\n"));
     if (out.isEmpty()) {
-      out.append("nothing has changed\n");
+      out.append("No settings have changed.\n");
     }
     result.path("warnings").forEach(each -> out.append("warning: " + shown(each) + "\n"));
     return out.toString();

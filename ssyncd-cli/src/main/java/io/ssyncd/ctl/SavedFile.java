@@ -35,9 +35,10 @@ final class SavedFile {
       throw new ControlException(Exit.REFUSED, "damaged", file + ": " + e.getMessage());
     } catch (AccessDeniedException e) {
       throw new ControlException(
-          Exit.NO_PERMISSION, "no-permission", file + ": you may not read it");
+          Exit.NO_PERMISSION, "no-permission", "Cannot read " + file + ": permission denied.");
     } catch (IOException e) {
-      throw new ControlException(Exit.NO_INPUT, "no-input", file + " cannot be read: " + e);
+      throw new ControlException(
+          Exit.NO_INPUT, "no-input", "Cannot read " + file + ": " + IoReason.of(e) + ".");
     }
   }
 
@@ -77,7 +78,7 @@ final class SavedFile {
         + others
         + " of cluster "
         + Foreign.shown(saved.path("cluster").asText())
-        + " at index "
+        + " at log index "
         + saved.path("index").asLong();
   }
 }

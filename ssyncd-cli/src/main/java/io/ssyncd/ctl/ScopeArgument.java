@@ -10,7 +10,8 @@ import java.util.Optional;
  */
 final class ScopeArgument {
   static final String DESCRIPTION =
-      "This farm, table or map alone; \"recent table T\" is understood.";
+      "Limit the command to this farm, table or map. The legacy form \"recent table NAME\" also"
+          + " works.";
 
   /** Of a map: family, table and its own name. */
   private static final int MAP_WORDS = 3;
@@ -29,7 +30,13 @@ final class ScopeArgument {
         || what.equals(KindWord.OrAll.ALL)
         || what.equals(KindWord.OrMode.MODE)) {
       throw new ControlException(
-          Exit.USAGE, "usage", "one farm or table, with one kind, not " + words.size());
+          Exit.USAGE,
+          "usage",
+          "Unexpected arguments after "
+              + what
+              + ": "
+              + String.join(" ", words)
+              + ". Give one record kind and at most one farm or table.");
     }
     return Optional.of(words.get(words.size() - 1));
   }
@@ -39,7 +46,9 @@ final class ScopeArgument {
     String name = String.join(" ", words);
     if (name.split(" ", -1).length != MAP_WORDS) {
       throw new ControlException(
-          Exit.USAGE, "usage", "a map is named FAMILY TABLE MAP: inet shop clients");
+          Exit.USAGE,
+          "usage",
+          "Name an nftables map as FAMILY TABLE MAP, such as: inet shop clients");
     }
     return name;
   }

@@ -15,26 +15,27 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "show",
     description = {
-      "The records that the cluster holds, or whether this node is master or backup.",
-      "show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show mode"
+      "Lists the replicated records, or prints master or backup.",
+      "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show mode."
     },
     footer = {
       "",
+      "Session keys of BASIC services contain passwords, so they are hidden. Keys of",
+      "services that are missing from this host's pound.cfg are hidden too. Control",
+      "characters are printed as \\xNN, and -o json gives the exact bytes.",
+      "",
+      "Listeners and services are numbered from 0, as in this host's Pound. Services",
+      "that this Pound lacks are listed last. -o json adds ports and service names.",
+      "",
       "Examples:",
-      "  ssyncdctl show http shop          the sessions of farm shop",
-      "  ssyncdctl show recent             the entries of all tables",
-      "  ssyncdctl show nft inet shop clients   the elements of one map",
-      "  ssyncdctl show http --reveal      with the keys that are passwords",
-      "  ssyncdctl show mode               master or backup, for scripts",
+      "  ssyncdctl show http shop               list the sessions of farm shop",
+      "  ssyncdctl show recent                  list all xt_recent entries",
+      "  ssyncdctl show nft inet shop clients   list the elements of one map",
+      "  ssyncdctl show http --reveal           include secret session keys",
+      "  ssyncdctl show mode                    print master or backup",
       "",
-      "Keys of BASIC services are user and password, and are not shown; nor are those",
-      "of services that this host's pound.cfg does not name. Control characters in",
-      "keys are shown as \\x1b; -o json tells every byte.",
-      "",
-      "Listeners and services are numbered as this host's Pound has them, from 0 on;",
-      "-o json tells ports and names as well. What it does not have comes last.",
-      "",
-      "Exit codes: 0 shown, also if there is nothing; 77 --reveal is not for you."
+      "Exit codes: 0 success, even if there are no records; 77 you may not use",
+      "--reveal."
     })
 final class ShowCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -44,7 +45,7 @@ final class ShowCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft|mode",
       converter = KindWord.OrMode.class,
       completionCandidates = KindWord.OrMode.class,
-      description = "What to show.")
+      description = "The record kind to list, or mode.")
   private String what = KindWord.OrMode.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
@@ -53,8 +54,8 @@ final class ShowCommand implements Callable<Integer> {
   @Option(
       names = "--reveal",
       description =
-          "Also the keys that are passwords. For root, the daemon's own user and the group"
-              + " control.secrets; noted in its log.")
+          "Also print secret session keys. Only root, the daemon's user and the group in"
+              + " control.secrets may do this. The daemon logs each use.")
   private boolean reveal;
 
   @Override

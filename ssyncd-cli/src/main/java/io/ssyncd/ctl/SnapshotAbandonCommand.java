@@ -9,13 +9,16 @@ import picocli.CommandLine.ParentCommand;
 /** {@code snapshot abandon}. */
 @Command(
     name = "abandon",
-    description = "Drops what a restore that was broken off has gathered; the table stays.",
+    description = {
+      "Discards the partial data of an interrupted restore.",
+      "The current records are not changed."
+    },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl snapshot abandon        after a restore that was cut off",
+      "  ssyncdctl snapshot abandon   run after an interrupted restore",
       "",
-      "Exit codes: 0 done, 75 no quorum."
+      "Exit codes: 0 success; 75 no quorum."
     })
 final class SnapshotAbandonCommand implements Callable<Integer> {
   @ParentCommand private @Nullable SnapshotCommand parent;
@@ -27,7 +30,7 @@ final class SnapshotAbandonCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     } else if (!answer.result().path("abandoned").asBoolean()) {
-      tool.err().println("there is no unfinished restore");
+      tool.err().println("There is no unfinished restore to discard.");
     }
     return answer.exit();
   }

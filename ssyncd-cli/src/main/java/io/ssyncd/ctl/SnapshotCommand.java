@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
       SnapshotRestoreCommand.class,
       SnapshotAbandonCommand.class
     },
-    description = "Saves what the cluster holds to a file, shows such a file, restores it.")
+    description = "Saves the replicated records to a file, or restores them.")
 final class SnapshotCommand implements Runnable {
   @ParentCommand private @Nullable Main main;
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -25,7 +25,7 @@ final class SnapshotCommand implements Runnable {
   @Override
   public void run() {
     throw new ParameterException(
-        spec.commandLine(), "snapshot what? save, show, restore or abandon");
+        spec.commandLine(), "a subcommand is required: save, show, restore or abandon");
   }
 
   Main main() {

@@ -16,29 +16,32 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "restore",
     description = {
-      "Replaces what the cluster holds by what a file holds, on all members at once.",
-      "Sessions that were used after the file was saved stay. Asks first on a terminal.",
-      "The leader then writes its Pound and kernel anew before it collects on."
+      "Replaces the records on all members with those in a saved file.",
+      "Sessions that were used after the file was saved are kept. The leader writes the result to"
+          + " its Pound and kernel before it resumes replication. On a terminal, the command asks"
+          + " for confirmation first."
     },
     footer = {
       "",
       "Examples:",
       "  ssyncdctl snapshot restore /root/before-the-move",
       "",
-      "Exit codes: 0 restored, 65 the file is damaged, of another cluster or too",
-      "large, 66 it cannot be read, 75 no quorum: nothing has changed, try again,",
-      "77 no permission."
+      "Exit codes: 0 restored; 65 the file is damaged, too large or from another",
+      "cluster; 66 the file cannot be read; 75 no quorum, and nothing has changed; 77",
+      "permission denied."
     })
 final class SnapshotRestoreCommand implements Callable<Integer> {
   @ParentCommand private @Nullable SnapshotCommand parent;
 
-  @Parameters(index = "0", paramLabel = "FILE", description = "A file of snapshot save.")
+  @Parameters(index = "0", paramLabel = "FILE", description = "A file created by snapshot save.")
   private Path file = Path.of("");
 
-  @Option(names = "--force", description = "Also if it was saved from a cluster of another name.")
+  @Option(
+      names = "--force",
+      description = "Restore even if the file comes from a cluster with a different name.")
   private boolean force;
 
-  @Option(names = "--yes", description = "Do not ask.")
+  @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
   @Override
@@ -46,15 +49,15 @@ final class SnapshotRestoreCommand implements Callable<Integer> {
     Main tool = Objects.requireNonNull(parent).main();
     SavedTable saved = SavedFile.read(file, record -> {});
     String question =
-        "replace all records of the cluster by the "
+        "Replace all records in the cluster with the "
             + saved.records()
-            + " saved at "
+            + " records saved at "
             + Instant.ofEpochMilli(saved.savedAtMs())
-            + " from "
+            + " from cluster "
             + saved.cluster()
             + "?";
     if (!Question.agreed(yes, question, tool.err())) {
-      tool.err().println("nothing was restored");
+      tool.err().println("Cancelled. Nothing was restored.");
       return 0;
     }
     ObjectNode request = Main.request("snapshot-restore").put("otherCluster", force);
@@ -66,7 +69,7 @@ final class SnapshotRestoreCommand implements Callable<Integer> {
           .println(
               "restored "
                   + SavedFile.describe(answer.result())
-                  + "; newer ones that stayed: "
+                  + "; newer records kept: "
                   + answer.result().path("kept").asLong());
     }
     return answer.exit();

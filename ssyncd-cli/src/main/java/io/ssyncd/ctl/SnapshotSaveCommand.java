@@ -29,24 +29,25 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "save",
     description = {
-      "Saves what the cluster holds, at one entry of the log, to a file of this host.",
-      "The file holds session keys: it is readable for you alone."
+      "Saves all replicated records to a file on this host.",
+      "The file is a consistent copy at one log index. Only you can read it, because it contains"
+          + " session keys."
     },
     footer = {
+      "",
+      "If the cluster holds secret session keys, only root and the group in",
+      "control.secrets may save a snapshot.",
       "",
       "Examples:",
       "  ssyncdctl snapshot save /root/before-the-move",
       "",
-      "What holds keys that are passwords is saved for root and the group",
-      "control.secrets alone.",
-      "",
-      "Exit codes: 0 saved, 73 the file exists or cannot be made, 75 no quorum,",
-      "77 no permission."
+      "Exit codes: 0 saved; 73 the file already exists or cannot be created; 75 no",
+      "quorum; 77 permission denied."
     })
 final class SnapshotSaveCommand implements Callable<Integer> {
   @ParentCommand private @Nullable SnapshotCommand parent;
 
-  @Parameters(index = "0", paramLabel = "FILE", description = "Where to.")
+  @Parameters(index = "0", paramLabel = "FILE", description = "The file to create.")
   private Path file = Path.of("");
 
   @Option(names = "--force", description = "Replace FILE if it exists.")
@@ -58,7 +59,7 @@ final class SnapshotSaveCommand implements Callable<Integer> {
     Path target = file.toAbsolutePath();
     if (!force && Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
       throw new ControlException(
-          Exit.CANNOT_CREATE, "exists", file + " exists; --force replaces it");
+          Exit.CANNOT_CREATE, "exists", file + " already exists. Use --force to replace it.");
     }
     Path beside = null;
     try {
@@ -123,11 +124,11 @@ final class SnapshotSaveCommand implements Callable<Integer> {
   private ControlException failure(IOException e) {
     if (e instanceof AccessDeniedException) {
       return new ControlException(
-          Exit.NO_PERMISSION, "no-permission", file + ": you may not write there");
+          Exit.NO_PERMISSION, "no-permission", "Cannot create " + file + ": permission denied.");
     }
-    String why =
-        e instanceof NoSuchFileException ? "there is no such directory" : String.valueOf(e);
-    return new ControlException(Exit.CANNOT_CREATE, "cannot-create", file + ": " + why);
+    String why = e instanceof NoSuchFileException ? "the directory does not exist" : IoReason.of(e);
+    return new ControlException(
+        Exit.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + why + ".");
   }
 
   private static void drop(@Nullable Path beside) {
@@ -136,7 +137,7 @@ final class SnapshotSaveCommand implements Callable<Integer> {
         Files.deleteIfExists(beside);
       }
     } catch (IOException e) {
-      throw new java.io.UncheckedIOException("removing " + beside, e);
+      throw new java.io.UncheckedIOException("cannot remove the temporary file " + beside, e);
     }
   }
 }

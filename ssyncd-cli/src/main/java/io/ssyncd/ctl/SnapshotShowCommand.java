@@ -22,20 +22,21 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "show",
     description = {
-      "What a saved file holds, by farm, table and map, and whether it is whole.",
-      "Needs no daemon."
+      "Verifies a saved file and counts its records.",
+      "The command works without a running daemon."
     },
     footer = {
       "",
       "Examples:",
       "  ssyncdctl snapshot show /root/before-the-move",
       "",
-      "Exit codes: 0 it can be restored, 65 it is damaged, 66 it cannot be read."
+      "Exit codes: 0 the file is valid; 65 the file is damaged; 66 the file cannot be",
+      "read."
     })
 final class SnapshotShowCommand implements Callable<Integer> {
   @ParentCommand private @Nullable SnapshotCommand parent;
 
-  @Parameters(index = "0", paramLabel = "FILE", description = "A file of snapshot save.")
+  @Parameters(index = "0", paramLabel = "FILE", description = "A file created by snapshot save.")
   private Path file = Path.of("");
 
   @Override
@@ -61,7 +62,8 @@ final class SnapshotShowCommand implements Callable<Integer> {
   }
 
   private static String text(JsonNode saved) {
-    Grid grid = Grid.of(Grid.left("KIND", 8), Grid.left("OF", 48), Grid.right("RECORDS", 12));
+    Grid grid =
+        Grid.of(Grid.left("KIND", 8), Grid.left(FeedsText.HEADING, 48), Grid.right("RECORDS", 12));
     for (JsonNode each : saved.path("scopes")) {
       grid.row(
           each.path("kind").asText(), each.path("scope").asText(), each.path("records").asLong());

@@ -16,7 +16,7 @@ final class Span implements ITypeConverter<Duration> {
   public Duration convert(String text) {
     Matcher form = FORM.matcher(text);
     if (!form.matches()) {
-      throw new TypeConversionException("a duration is 90s, 10m or 2h, not " + text);
+      throw new TypeConversionException("expected a duration such as 90s, 10m or 2h, not " + text);
     }
     long number = Long.parseLong(form.group(1));
     String unit = form.group(2) == null ? "s" : form.group(2);
@@ -38,7 +38,8 @@ final class Span implements ITypeConverter<Duration> {
     @Override
     public Duration convert(String text) {
       if (!WITH_UNIT.matcher(text).matches()) {
-        throw new TypeConversionException("an age is 90s, 15m, 12h or 30d, not " + text);
+        throw new TypeConversionException(
+            "expected an age such as 90s, 15m, 12h or 30d, not " + text);
       }
       return new Span().convert(text);
     }

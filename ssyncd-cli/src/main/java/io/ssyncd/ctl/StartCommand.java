@@ -11,18 +11,18 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "start",
     description = {
-      "The leader collects this farm, or the kernel's tables or maps, from now on.",
-      "start http FARM, start recent, start nft",
-      "It is kept in the log: it survives restarts and changes of the leader."
+      "Starts replicating a farm, the xt_recent tables or the nftables maps.",
+      "Forms: start http FARM, start recent, start nft.",
+      "The setting applies to the whole cluster, and survives restarts and failovers."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl start http shop         collect the sessions of farm shop",
-      "  ssyncdctl start recent            and the entries of the xt_recent tables",
-      "  ssyncdctl start nft               and the elements of nftables maps",
+      "  ssyncdctl start http shop   replicate the sessions of farm shop",
+      "  ssyncdctl start recent      replicate the xt_recent tables",
+      "  ssyncdctl start nft         replicate the nftables maps",
       "",
-      "Exit codes: 0 done, 65 no such farm, 75 no quorum."
+      "Exit codes: 0 success; 65 no such farm; 75 no quorum."
     })
 final class StartCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -37,7 +37,8 @@ final class StartCommand implements Callable<Integer> {
       tool.printJson(answer.result().put("version", 1));
     } else {
       boolean already = !first && !feed.http();
-      tool.print(old(first), (already ? "collected already: " : "collected from now on: ") + feed);
+      tool.print(
+          old(first), (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
     return answer.exit();
   }

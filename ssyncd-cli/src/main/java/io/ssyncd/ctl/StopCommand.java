@@ -11,16 +11,16 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "stop",
     description = {
-      "Nobody collects this farm, or the kernel's tables or maps, any more.",
-      "stop http FARM, stop recent, stop nft",
-      "The records stay."
+      "Stops replicating a farm, the xt_recent tables or the nftables maps.",
+      "Forms: stop http FARM, stop recent, stop nft.",
+      "The cluster keeps the existing records."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl stop http shop          before farm shop is taken down",
+      "  ssyncdctl stop http shop   run before you shut down farm shop",
       "",
-      "Exit codes: 0 done, 75 no quorum."
+      "Exit codes: 0 success; 75 no quorum."
     })
 final class StopCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -34,11 +34,13 @@ final class StopCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result().put("version", 1));
     } else if (none) {
-      tool.print(feed.kind() + " sync service not running\n", "was not collected: " + feed);
+      tool.print(
+          feed.kind() + " sync service not running\n",
+          "Replication of " + feed + " was already stopped.");
     } else {
       tool.print(
           feed.http() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
-          "no longer collected: " + feed);
+          "Stopped replicating " + feed + ".");
     }
     return answer.exit();
   }

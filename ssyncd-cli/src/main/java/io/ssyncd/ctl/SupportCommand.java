@@ -41,20 +41,18 @@ import picocli.CommandLine.ParentCommand;
  */
 @Command(
     name = "support",
-    description = {
-      "Puts what helps to find a fault into one archive: the configuration in force, status,",
-      "metrics, log, versions and settings of the kernel."
-    },
+    description = "Collects configuration, status and logs for a bug report.",
     footer = {
       "",
-      "There are no keys of sessions in it, no secrets of the configuration, and no",
-      "addresses of clients. Names and addresses of hosts, farms and backends are.",
+      "The zip archive also contains metrics, software versions and kernel settings.",
+      "It contains the names and addresses of hosts, farms and backends. It contains",
+      "no session keys, client addresses or configured secrets.",
       "",
       "Examples:",
-      "  ssyncdctl support                 ssyncd-support-TIME.zip in this directory",
+      "  ssyncdctl support   create ./ssyncd-support-TIME.zip",
       "  ssyncdctl support /tmp/lb1.zip",
       "",
-      "Exit codes: 0 made, 73 the file exists or cannot be made."
+      "Exit codes: 0 created; 73 the file already exists or cannot be created."
     })
 final class SupportCommand implements Callable<Integer> {
   private static final int METRICS_PATIENCE_MS = 10_000;
@@ -72,21 +70,27 @@ final class SupportCommand implements Callable<Integer> {
 
   @ParentCommand private @Nullable Main main;
 
-  @Parameters(index = "0", arity = "0..1", paramLabel = "FILE", description = "Where to.")
+  @Parameters(
+      index = "0",
+      arity = "0..1",
+      paramLabel = "FILE",
+      description = "The archive to create (default: ssyncd-support-TIME.zip).")
   private @Nullable Path file;
 
   @Option(
       names = {"-c", "--config"},
       paramLabel = "FILE",
       defaultValue = "/etc/ssyncd/ssyncd.conf",
-      description = "The daemon's configuration file (${DEFAULT-VALUE}).")
+      description = "The daemon's configuration file (default: ${DEFAULT-VALUE}).")
   private Path config = Path.of("");
 
   @Option(
       names = "--log-file",
       paramLabel = "FILE",
       defaultValue = "/var/log/ssyncd/ssyncd.log",
-      description = "Its log, if it has one beside the journal (${DEFAULT-VALUE}).")
+      description =
+          "The daemon's log file, included in addition to the journal if it exists (default:"
+              + " ${DEFAULT-VALUE}).")
   private Path logFile = Path.of("");
 
   @Override
@@ -99,28 +103,30 @@ final class SupportCommand implements Callable<Integer> {
     try (SupportArchive archive = new SupportArchive(target);
         Progress progress = tool.progress("collecting")) {
       begun = true;
-      progress.at("the configuration");
+      progress.at("configuration");
       archive.add("configuration.txt", this::configuration);
-      progress.at("the status");
+      progress.at("status and metrics");
       archive.add("status.json", () -> status(tool));
       archive.add("metrics.txt", this::metrics);
-      progress.at("the log");
+      progress.at("logs");
       archive.add("journal.txt", SupportCommand::journal);
       if (Files.exists(logFile)) {
         archive.add("log.txt", () -> withoutQuotes(HostFacts.end(logFile)));
       }
-      progress.at("the host");
+      progress.at("versions and kernel settings");
       archive.add(
           "versions.txt", () -> new Version().getVersion()[0] + "\n" + HostFacts.versions());
       archive.add("kernel.txt", HostFacts::settings);
       archive.add("units.txt", SupportCommand::units);
       archive.missing().forEach(result.putObject("missing")::put);
     } catch (FileAlreadyExistsException e) {
-      throw new ControlException(Exit.CANNOT_CREATE, "cannot-create", target + " exists already");
+      throw new ControlException(Exit.CANNOT_CREATE, "cannot-create", target + " already exists.");
     } catch (IOException e) {
       String half = begun ? dropped(target) : "";
       throw new ControlException(
-          Exit.CANNOT_CREATE, "cannot-create", target + " cannot be made" + half + ": " + e);
+          Exit.CANNOT_CREATE,
+          "cannot-create",
+          "Cannot create " + target + ": " + IoReason.of(e) + "." + half);
     }
     return tool.print(new Answer(Exit.OK, result), SupportCommand::text);
   }
@@ -131,7 +137,7 @@ final class SupportCommand implements Callable<Integer> {
       Files.deleteIfExists(target);
       return "";
     } catch (IOException e) {
-      return ", and what there is of it not removed";
+      return " The incomplete file could not be removed.";
     }
   }
 
@@ -146,13 +152,14 @@ final class SupportCommand implements Callable<Integer> {
         .properties()
         .forEach(
             each ->
-                out.append("without " + each.getKey() + ": ")
+                out.append("Could not collect " + each.getKey() + ": ")
                     .append(Foreign.shown(each.getValue().asText()) + "\n"));
     return out.toString();
   }
 
   private String configuration() throws IOException {
-    StringBuilder all = new StringBuilder(config + ", with what holds where it says nothing\n\n");
+    StringBuilder all =
+        new StringBuilder("Effective settings of " + config + ", including defaults\n\n");
     settings()
         .values()
         .forEach(
@@ -209,7 +216,9 @@ final class SupportCommand implements Callable<Integer> {
 
   private String metrics() throws IOException {
     InetSocketAddress at =
-        settings().metrics().orElseThrow(() -> new IOException("metrics.listen = off"));
+        settings()
+            .metrics()
+            .orElseThrow(() -> new IOException("metrics are disabled (metrics.listen = off)"));
     InetAddress host =
         at.getAddress() != null && at.getAddress().isAnyLocalAddress()
             ? InetAddress.getLoopbackAddress()
@@ -232,8 +241,7 @@ final class SupportCommand implements Callable<Integer> {
 
   private static String units() throws IOException {
     String properties =
-        "Id,LoadState,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp,ExecMainStatus,"
-            + "StatusText,FragmentPath,DropInPaths,After";
+        "Id,LoadState,ActiveState,SubState,Result,NRestarts,ExecMainStartTimestamp,ExecMainStatus,StatusText,FragmentPath,DropInPaths,After";
     return HostFacts.said(
         List.of("systemctl", "show", "--property=" + properties, "ssyncd", "keepalived", "pound"));
   }

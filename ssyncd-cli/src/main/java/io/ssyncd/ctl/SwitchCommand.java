@@ -19,19 +19,20 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "switch",
     description = {
-      "Makes this node the leader (master), or hands leadership to another (backup).",
-      "switch master, switch backup"
+      "Moves leadership to this member or away from it.",
+      "switch master makes this member the leader. switch backup hands leadership over to another"
+          + " member."
     },
     footer = {
       "",
-      "Waits for a target that is catching up, and refuses one that is less ready than",
-      "the leader.",
+      "The command waits for a successor that is catching up. It refuses a successor",
+      "that is less ready than the current leader.",
       "",
       "Examples:",
-      "  ssyncdctl switch master           lead here",
-      "  ssyncdctl switch backup           let another member lead",
+      "  ssyncdctl switch master   make this member the leader",
+      "  ssyncdctl switch backup   hand over to another member",
       "",
-      "Exit codes: 0 done, 75 no member can take it now."
+      "Exit codes: 0 success; 75 no member can take over now."
     })
 final class SwitchCommand implements Callable<Integer> {
   /** Which way. */
@@ -48,7 +49,10 @@ final class SwitchCommand implements Callable<Integer> {
 
   @ParentCommand private @Nullable Main main;
 
-  @Parameters(index = "0", paramLabel = "master|backup", description = "What to become.")
+  @Parameters(
+      index = "0",
+      paramLabel = "master|backup",
+      description = "The role that this member should take.")
   private To to = To.MASTER;
 
   @Parameters(
@@ -56,7 +60,8 @@ final class SwitchCommand implements Callable<Integer> {
       arity = "0..4",
       paramLabel = "WORD",
       description =
-          "As before: master [port P], backup address A port P. Members know each other's now.")
+          "The legacy tool's arguments (port P, or address A port P). They are accepted and"
+              + " ignored.")
   private List<String> old = List.of();
 
   @Option(names = "--force", description = "Switch at once, even to a member that is not ready.")
@@ -67,7 +72,8 @@ final class SwitchCommand implements Callable<Integer> {
       paramLabel = "DURATION",
       defaultValue = "60s",
       converter = Span.class,
-      description = "How long to wait for a target that is catching up (${DEFAULT-VALUE}).")
+      description =
+          "How long to wait for a successor that is catching up (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);
 
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -77,7 +83,10 @@ final class SwitchCommand implements Callable<Integer> {
     Main tool = Objects.requireNonNull(main);
     if (!old.isEmpty()) {
       checkOldWords();
-      tool.err().println("ssyncdctl: address and port are not needed any more: ignored");
+      tool.err()
+          .println(
+              "ssyncdctl: Ignoring the address and port, because members already know each other's"
+                  + " addresses.");
     }
     Answer answer =
         tool.askForSteps(
@@ -92,7 +101,7 @@ final class SwitchCommand implements Callable<Integer> {
     if (answer.result().hasNonNull("forced")) {
       tool.err()
           .println(
-              "ssyncdctl: switched although "
+              "ssyncdctl: Switched although "
                   + Foreign.shown(answer.result().path("forced").asText())
                   + ". A leader that is not ready may hand over to a better member at once.");
     }
@@ -111,7 +120,8 @@ final class SwitchCommand implements Callable<Integer> {
     if (!known) {
       throw new ParameterException(
           spec.commandLine(),
-          (master ? "switch master [port P]" : "switch backup [address A port P]")
+          "expected "
+              + (master ? "switch master [port P]" : "switch backup [address A port P]")
               + ", not "
               + Foreign.shown(String.join(" ", old)));
     }

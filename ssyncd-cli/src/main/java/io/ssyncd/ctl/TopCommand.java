@@ -17,17 +17,17 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "top",
     description = {
-      "A live view: rates, lag, sessions of each farm and backend, the last changes of leader.",
-      "q leaves it. Without a terminal, or with --once, one look is printed."
+      "Shows rates, lag, record counts and leader changes live.",
+      "Press q to quit. Without a terminal, or with --once, the command prints one report."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl top                     until q is typed",
-      "  ssyncdctl top --once              one look, for a report",
-      "  ssyncdctl -o json top --interval 10s",
+      "  ssyncdctl top                          refresh until you press q",
+      "  ssyncdctl top --once                   print one report",
+      "  ssyncdctl -o json top --interval 10s   measure rates over 10 seconds",
       "",
-      "Exit codes: those of status, and 69 when the daemon ends."
+      "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 69 the daemon has stopped."
     })
 final class TopCommand implements Callable<Integer> {
   private static final int ALL = 10_000;
@@ -37,7 +37,9 @@ final class TopCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  @Option(names = "--once", description = "One look, with the rates of one interval.")
+  @Option(
+      names = "--once",
+      description = "Measure rates for one interval, print one report and exit.")
   private boolean once;
 
   @Option(
@@ -45,13 +47,13 @@ final class TopCommand implements Callable<Integer> {
       paramLabel = "DURATION",
       defaultValue = "2s",
       converter = Span.class,
-      description = "How often to look (${DEFAULT-VALUE}; 1s to 60s).")
+      description = "The refresh interval, from 1s to 60s (default: ${DEFAULT-VALUE}).")
   private Duration interval = Duration.ofSeconds(2);
 
   @Override
   public Integer call() throws ControlException, InterruptedException {
     if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
-      throw new ParameterException(spec.commandLine(), "an interval is 1s to 60s");
+      throw new ParameterException(spec.commandLine(), "--interval must be between 1s and 60s");
     }
     Main tool = Objects.requireNonNull(main);
     Terminal terminal = Terminal.own();
@@ -112,7 +114,10 @@ final class TopCommand implements Callable<Integer> {
         before = after;
       }
     } catch (IOException e) {
-      tool.err().println("ssyncdctl: the terminal cannot be drawn on: " + e.getMessage());
+      tool.err()
+          .println(
+              "ssyncdctl: Cannot control the terminal, so printing one report instead: "
+                  + e.getMessage());
       return once(tool);
     }
   }

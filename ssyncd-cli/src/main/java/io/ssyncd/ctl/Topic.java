@@ -13,34 +13,35 @@ import java.util.Map;
  */
 enum Topic {
   SEE(
-      "See how it is",
+      "Check the cluster",
       StatusCommand.class,
       HealthCommand.class,
       TopCommand.class,
       MembersCommand.class,
-      SupportCommand.class),
+      SupportCommand.class,
+      HelpCommand.class),
   LOOK(
-      "Look at what the cluster holds",
+      "Inspect replicated records",
       ShowCommand.class,
       CountCommand.class,
       DigestCommand.class,
       DiffCommand.class),
-  FIND("Find out about a client", FindCommand.class, HistoryCommand.class, WatchCommand.class),
+  FIND("Trace a client", FindCommand.class, HistoryCommand.class, WatchCommand.class),
   SERVE(
-      "Bring a balancer up, hand over, end",
+      "Operate a balancer",
       WriteCommand.class,
       SwitchCommand.class,
       MaintenanceCommand.class,
       ReloadCommand.class,
       DrainCommand.class,
       QuitCommand.class),
-  FILES("Keep files equal on all members", FilesCommand.class),
-  DATA("Keep a copy of datasets on every balancer", DataCommand.class),
-  COLLECT("Say what is collected", StartCommand.class, StopCommand.class),
-  FORGET("Forget records", ClearCommand.class, PurgeCommand.class),
-  CHANGE("Change the cluster", MemberCommand.class),
-  COME("Come over from an old pair", ImportCommand.class),
-  KEEP("Keep a copy, and bring it back", SnapshotCommand.class);
+  FILES("Manage file sets", FilesCommand.class),
+  DATA("Manage datasets", DataCommand.class),
+  COLLECT("Choose what is replicated", StartCommand.class, StopCommand.class),
+  FORGET("Delete records", ClearCommand.class, PurgeCommand.class),
+  CHANGE("Change the membership", MemberCommand.class),
+  COME("Migrate from the C++ ssyncd", ImportCommand.class),
+  KEEP("Back up and restore", SnapshotCommand.class);
 
   private static final String SUFFIX = "Command";
 
@@ -85,7 +86,7 @@ enum Topic {
             named.add(command);
           }
         });
-    boolean help = words.contains("--help") || words.contains("-h");
+    boolean help = words.contains("--help") || words.contains("-h") || words.contains("help");
     return named.isEmpty() || help ? List.copyOf(all.values()) : named;
   }
 

@@ -17,20 +17,19 @@ import picocli.CommandLine.ParentCommand;
 /** {@code watch}. */
 @Command(
     name = "watch",
-    description = {
-      "Says what changes on this host's table, one line a change, until it is interrupted.",
-    },
+    description = "Prints each record change as it happens, until interrupted.",
     footer = {
       "",
-      "In JSON each line is a document. Keys that are passwords are not printed.",
+      "With -o json, each line is one JSON document. Secret session keys are hidden.",
       "",
       "Examples:",
-      "  ssyncdctl watch --kind http --scope shop     all that happens in one farm",
-      "  ssyncdctl watch 10.0.0.7                     one client",
-      "  ssyncdctl watch --op delete --op clear       what goes",
+      "  ssyncdctl watch --kind http --scope shop   watch one farm",
+      "  ssyncdctl watch 10.0.0.7                   watch one client",
+      "  ssyncdctl watch --op delete --op clear     watch removals only",
       "",
-      "Exit codes: 0 as many changes as were asked for, 69 the daemon ended,",
-      "75 it fell behind, or a newer client needed its place."
+      "Exit codes: 0 the number of changes in --count was reached; 69 the daemon has",
+      "stopped; 75 the output fell behind, or the daemon closed the connection to",
+      "admit a newer client."
     })
 final class WatchCommand implements Callable<Integer> {
   /** What can happen. */
@@ -48,16 +47,17 @@ final class WatchCommand implements Callable<Integer> {
       index = "0",
       arity = "0..1",
       paramLabel = "KEY|ADDRESS",
-      description = "Whose, as in find; everybody's without.")
+      description = "Show only this session key or client address, as for find.")
   private @Nullable String who;
 
   @Option(
       names = "--op",
       paramLabel = "OP",
-      description = "Only put, delete, clear or restored; may be given more than once.")
+      description =
+          "Show only this operation: put, delete, clear or restored. You can repeat the option.")
   private List<Op> operations = List.of();
 
-  @Option(names = "--count", paramLabel = "N", description = "Ends after so many changes.")
+  @Option(names = "--count", paramLabel = "N", description = "Exit after N changes.")
   private long count;
 
   /** Enough was seen: whoever streams has to be left. */
@@ -111,9 +111,11 @@ final class WatchCommand implements Callable<Integer> {
     String op = item.path("op").asText();
     String place =
         switch (op) {
-          case "restored" -> "the whole table";
+          case "restored" -> "all records";
           case "clear" ->
-              item.hasNonNull("scope") ? Rates.name(item) : "all of " + item.path("kind").asText();
+              item.hasNonNull("scope")
+                  ? Rates.name(item)
+                  : "all " + item.path("kind").asText() + " records";
           default -> RecordText.place(item);
         };
     String value = op.equals("put") ? ": " + RecordText.value(item) : "";

@@ -11,13 +11,13 @@ final class Who {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "Of this kind alone.")
+      description = "Match only records of this kind.")
   private @Nullable String kind;
 
   @Option(
       names = "--scope",
       paramLabel = "NAME",
-      description = "Of this farm, table or map (\"inet shop clients\") alone.")
+      description = "Match only records of this farm, table or map, such as \"inet shop clients\".")
   private @Nullable String scope;
 
   void into(ObjectNode request) {

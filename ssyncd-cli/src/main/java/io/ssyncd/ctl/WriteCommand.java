@@ -15,20 +15,21 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "write",
     description = {
-      "Writes what the cluster holds into this host's Pound and kernel, and reads it back.",
-      "write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write all"
+      "Restores the replicated records into this host's Pound and kernel.",
+      "The command then reads the records back to verify them.",
+      "Forms: write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write all."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl write http --dry-run    what would change",
-      "  ssyncdctl write all               sessions, tables and maps",
-      "  ssyncdctl write http shop         those of one farm",
-      "  ssyncdctl write all --last-known  without a quorum: what this node holds",
+      "  ssyncdctl write http --dry-run     show what would change",
+      "  ssyncdctl write all                restore sessions, tables and maps",
+      "  ssyncdctl write http shop          restore the sessions of one farm",
+      "  ssyncdctl write all --last-known   use the local replica without a quorum",
       "",
-      "Exit codes: 0 all is in place, 65 something was refused or mismatched, or not",
-      "all of it is known here, 75 not now: the cluster or the process behind the",
-      "sink cannot be reached, or this node collects from that Pound."
+      "Exit codes: 0 all records are in place; 65 some records were refused, failed",
+      "verification or are missing from this member; 75 the cluster or the write",
+      "target is unreachable, or this member is ingesting from that Pound."
     })
 final class WriteCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -38,7 +39,7 @@ final class WriteCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft|all",
       converter = KindWord.OrAll.class,
       completionCandidates = KindWord.OrAll.class,
-      description = "What to write.")
+      description = "The record kind to restore, or all.")
   private String what = KindWord.OrAll.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
@@ -52,12 +53,15 @@ final class WriteCommand implements Callable<Integer> {
   @Option(
       names = "--last-known",
       description =
-          "Without asking the cluster: write what this node holds, and say how old it is.")
+          "Restore from this member's local replica without contacting the cluster, and report the"
+              + " replica's age.")
   private boolean lastKnown;
 
   @Option(
       names = "--force",
-      description = "Also into the Pound that this node ingests from; may lose live changes.")
+      description =
+          "Write even to a Pound that this member is ingesting sessions from. Live session changes"
+              + " may be lost.")
   private boolean force;
 
   @Override
@@ -83,8 +87,8 @@ final class WriteCommand implements Callable<Integer> {
     if (answer.result().path("lastKnown").asBoolean() && !lastKnown) {
       tool.err()
           .println(
-              "ssyncdctl: warning: no majority is in reach: this is what this node knows itself;"
-                  + " ssyncd -M goes on without the others");
+              "ssyncdctl: warning: There is no quorum, so the records come from this member's local"
+                  + " replica. To continue without the other member, restart with ssyncd -M.");
     }
     return answer.exit();
   }

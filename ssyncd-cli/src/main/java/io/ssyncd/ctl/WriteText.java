@@ -89,7 +89,7 @@ final class WriteText {
   private static String age(long ms) {
     Duration age = Duration.ofMillis(ms);
     if (age.compareTo(NEVER) > 0) {
-      return "at a time that was never noted";
+      return "at an unknown time";
     }
     if (age.toSeconds() < 1) {
       return ms + " ms ago";
@@ -106,15 +106,14 @@ final class WriteText {
     List<String> lines = new ArrayList<>();
     lines.add(
         String.format(
-            "%s%s: index %d, term %d, epoch %d, %d ms%s",
+            "%s%s: log index %d, took %d ms%s",
             report.path("result").asText(),
             report.path("dryRun").asBoolean() ? " (dry run: nothing was changed)" : "",
             report.path("index").asLong(),
-            report.path("term").asLong(),
-            report.path("epoch").asLong(),
             report.path("durationMs").asLong(),
             report.path("lastKnown").asBoolean()
-                ? ", last known " + age(report.path("stateAgeMs").asLong())
+                ? ", local replica last known to be current "
+                    + age(report.path("stateAgeMs").asLong())
                 : ""));
     for (JsonNode scope : report.path("scopes")) {
       lines.add(
@@ -126,7 +125,7 @@ final class WriteText {
       for (Map.Entry<String, JsonNode> reason : scope.path("reasons").properties()) {
         boolean expired = reason.getKey().equals("expired");
         lines.add(
-            (expired ? "  passed over, " : "  refused, ")
+            (expired ? "  skipped, " : "  refused, ")
                 + reason.getKey()
                 + ": "
                 + reason.getValue().asLong());
@@ -143,11 +142,11 @@ final class WriteText {
   private static String counts(JsonNode scope, boolean dryRun) {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("applied", dryRun ? "to write" : "written");
-    words.put("unchanged", "there already");
+    words.put("unchanged", "already present");
     words.put("removed", dryRun ? "to remove" : "removed");
     words.put("refused", "refused");
-    words.put("mismatched", "that read back otherwise");
-    words.put("extra", "that only this host has");
+    words.put("mismatched", "failed verification");
+    words.put("extra", "found only on this host");
     return words.entrySet().stream()
         .filter(each -> each.getKey().equals("applied") || scope.path(each.getKey()).asLong() > 0)
         .map(each -> scope.path(each.getKey()).asLong() + " " + each.getValue())

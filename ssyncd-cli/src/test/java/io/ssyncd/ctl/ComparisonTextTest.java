@@ -29,7 +29,7 @@ class ComparisonTextTest {
                 {'name':'lb3','result':'differs','records':9,'digest':'dd'}]}]}
                 """));
     assertThat(text.lines())
-        .contains("index 912, differs")
+        .contains("Comparison at log index 912: differs")
         .anyMatch(
             line ->
                 line.startsWith("all")
@@ -62,13 +62,13 @@ class ComparisonTextTest {
                 'more':true,'rest':['lb1: epoch 3','lb3: epoch 2']}
                 """));
     assertThat(text)
-        .contains("index 912, lb1 and lb3: differs")
+        .contains("index 912 of lb1 and lb3: differs")
         .contains("http f1: port 80, service we\\x1bb, key a\\x1b[31m")
         .contains("lb1: backend 10.0.0.1:8080, last access 1970-01-01T00:00:00Z")
         .contains("recent T: 10.1.1.1")
         .contains("lb3: ttl 64, 2 hits, last seen 1970")
         .contains("service #4, key (not shown)")
         .contains("lb3: epoch 2")
-        .contains("and more");
+        .contains("--limit");
   }
 }

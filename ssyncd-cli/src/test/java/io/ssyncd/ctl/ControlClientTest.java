@@ -33,7 +33,8 @@ class ControlClientTest {
       assertThat(stopped.isOpen()).isTrue();
       ControlException failure = failure(path);
       assertThat(failure.exit()).isEqualTo(Exit.TRY_AGAIN);
-      assertThat(failure).hasMessageContaining("did not answer").hasMessageContaining("s.sock");
+      assertThat(failure.code()).isEqualTo("no-answer");
+      assertThat(failure).hasMessageContaining("s.sock");
     }
   }
 

@@ -26,18 +26,18 @@ class DataTextTest {
     assertThat(DataText.status(JsonText.read("{\"sets\": " + SETS + "}")))
         .isEqualTo(
             """
-            www: live on lb1, 7-812 of 2026-01-01T12:04:10Z
+            www: live on lb1, newest generation 7-812 taken at 2026-01-01T12:04:10Z
               live from 3-9, 40 s old
 
-            MEMBER             UP  COPY     HOLDS                        AGE  BYTES BEHIND
+            MEMBER             UP  REPLICA  GENERATION                   AGE  BYTES BEHIND
             lb2                yes same     7-812                        4 s             0
             lb3                NO  behind   3-9                      6 d 0 h           512
             lb4                yes none     -                              -             0
-            ! set aside on this host: www.lost-3
+            ! Preserved copy on this host: www.lost-3
 
-            old: NOT LIVE, last on lb3
+            old: NOT LIVE, was last live on lb3
 
-            new: NOT STARTED. On the member that holds the data, as leader:
+            new: NOT STARTED. Make the member with the data the leader, and run there:
               ssyncdctl data start new
             """);
   }
@@ -51,8 +51,9 @@ class DataTextTest {
                 10,
                 false))
         .containsIgnoringWhitespaces(
-            "Dataset www: live on lb1; lb2 same, 4 s old; lb3 behind, 6 d 0 h old, away;",
-            "lb4 has no copy",
+            "Dataset www: live on lb1; lb2 up to date, 4 s old; lb3 behind, 6 d 0 h old,"
+                + " unreachable;",
+            "lb4 has no replica",
             "Dataset new: NOT STARTED");
   }
 

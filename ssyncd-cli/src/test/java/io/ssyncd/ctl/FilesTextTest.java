@@ -44,13 +44,13 @@ class FilesTextTest {
     assertThat(FilesText.status(status, NOW))
         .isEqualTo(
             """
-            haproxy, /etc/haproxy: NOT EQUAL, version 1042 of lb1 at 2026-01-01T00:00:00Z
+            haproxy, /etc/haproxy: NOT EQUAL, version 1042 from lb1 at 2026-01-01T00:00:00Z
               (new certificate)
 
-            MEMBER               EQUAL           VERSION DIGEST       READ
+            MEMBER               EQUAL           VERSION DIGEST       LAST SCAN
             lb1                  yes                1042 0123456789ab 1 min ago
             lb2                  NO                 1042 0123456789ab 1 min ago
-            lb3                  no answer          1042 0123456789ab 1 min ago
+            lb3                  unknown            1042 0123456789ab 1 min ago
             ! lb2: its check refuses version 1042: line 7: no backend x
             """);
   }
@@ -69,15 +69,15 @@ class FilesTextTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "live | | version 9 of web is live on all members that answer",
-        "unchanged | | nothing differs from version 9 of web, which is live",
+        "live | | Published: version 9 of web",
+        "unchanged | | No changes:",
         "dropped | lb2: no backend x | REFUSED: lb2: no backend x. No member's live files have"
             + " changed",
         "dropped | lb2: see its log. | REFUSED: lb2: see its log. No member's live files",
-        "back | lb2: reload failed | TAKEN BACK: lb2: reload failed. Members go back to the"
-            + " version before",
-        "dry-run | | all members that answer would take it; nothing has changed",
-        "last-known | | version 9 of web is on this host now; the others were not asked",
+        "back | lb2: reload failed | ROLLED BACK: lb2: reload failed. The members return to the"
+            + " previous version",
+        "dry-run | | Dry run:",
+        "last-known | | Restored version 9 of web on this host only",
       })
   void whatBecameOfAChangeIsOneSentence(String result, String why, String text) throws Exception {
     assertThat(published(result, why, 7)).startsWith(text);
@@ -86,7 +86,7 @@ class FilesTextTest {
   @Test
   void aFirstVersionThatIsTakenBackHasNoneBeforeIt() throws Exception {
     assertThat(published("back", "lb2: reload failed", 0))
-        .startsWith("TAKEN BACK: lb2: reload failed. There is none before it: its files stay");
+        .startsWith("ROLLED BACK: lb2: reload failed. No earlier version exists");
   }
 
   private static String published(String result, @Nullable String why, long base) throws Exception {
@@ -142,10 +142,10 @@ class FilesTextTest {
             -a\\x1b[2J
             +    b
 
-            certs/shop.pem: changed: content; its lines are private: --reveal shows them to
-              root
+            certs/shop.pem: changed: content; private file, content hidden (use --reveal as
+              root)
             """);
     assertThat(FilesDiffText.of(json("{'against': 'lb2', 'files': []}")))
-        .isEqualTo("no difference to lb2\n");
+        .isEqualTo("No differences from lb2.\n");
   }
 }

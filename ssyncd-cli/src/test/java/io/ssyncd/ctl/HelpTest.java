@@ -78,8 +78,8 @@ class HelpTest {
     assertThat(run("statsu")).isEqualTo(Exit.USAGE);
     assertThat(err())
         .isEqualTo(
-            "ssyncdctl: there is no verb statsu; did you mean status?\n"
-                + "ssyncdctl --help says how\n");
+            "ssyncdctl: unknown command statsu; did you mean status?\n"
+                + "Run 'ssyncdctl --help' for usage.\n");
   }
 
   @Test
@@ -87,8 +87,8 @@ class HelpTest {
     assertThat(run("write", "--dryrun", "http")).isEqualTo(Exit.USAGE);
     assertThat(err())
         .isEqualTo(
-            "ssyncdctl write: there is no option --dryrun; did you mean --dry-run?\n"
-                + "ssyncdctl write --help says how\n");
+            "ssyncdctl write: unknown option --dryrun; did you mean --dry-run?\n"
+                + "Run 'ssyncdctl write --help' for usage.\n");
   }
 
   @Test
@@ -129,5 +129,31 @@ class HelpTest {
 
   private String err() {
     return err.toString(StandardCharsets.UTF_8);
+  }
+
+  @Test
+  void theHelpCommandPrintsWhatTheHelpOptionPrints() {
+    for (String command : List.of("", "status", "files", "files write")) {
+      out.reset();
+      run((command + " --help").strip().split(" "));
+      String expected = out();
+      out.reset();
+      assertThat(run(("help " + command).split(" "))).isEqualTo(Exit.OK);
+      assertThat(out()).startsWith("Usage: ").isEqualTo(expected);
+    }
+  }
+
+  @Test
+  void helpForAnUnknownCommandSuggestsOne() {
+    assertThat(run("help", "files", "wirte")).isEqualTo(Exit.USAGE);
+    assertThat(err()).contains("wirte", "did you mean write?");
+  }
+
+  @Test
+  void everySummaryIsACompleteSentence() {
+    List<CommandSpec> commands = new ArrayList<>(leaves(Main.commandLine()));
+    Main.commandLine().getSubcommands().values().forEach(c -> commands.add(c.getCommandSpec()));
+    assertThat(commands)
+        .allSatisfy(c -> assertThat(c.usageMessage().description()[0]).matches("[A-Z].*\\."));
   }
 }

@@ -35,11 +35,12 @@ class ImportTextTest {
         """;
     assertThat(ImportText.report(new ObjectMapper().readTree(json)))
         .contains(
-            "old master 10.0.0.1:7777: connected 2 times, 12 s, has told of all that it holds",
-            "http: 12 frames: 10 added, 1 updated, 0 unchanged, 0 thinned, 0 older, 0 expired",
-            "  deletions: 0 made, 1 wait, 2 not made",
+            "legacy master 10.0.0.1:7777: connected 2 times, 12 s, all records received",
+            "http: 12 messages: 10 added, 1 updated, 0 unchanged, 0 skipped refreshes, 0 outdated,"
+                + " 0 expired",
+            "  deletions: 0 applied, 1 pending, 2 not applied",
             "  refused, ambiguous-id: 1",
-            "clears ignored: 3",
+            "ignored requests to clear all records: 3",
             "http f\\x1b1: 10",
             "recent T1: 1",
             "note: ages are too small");

@@ -43,7 +43,7 @@ class KindsTest {
       run(document(), verb, "nft");
       assertThat(asked.has("scope")).as(verb).isFalse();
       assertThat(run(document(), verb, "nft", "clients")).isEqualTo(Exit.USAGE);
-      assertThat(err()).contains("a map is named FAMILY TABLE MAP");
+      assertThat(err()).contains("FAMILY TABLE MAP");
     }
   }
 
@@ -52,7 +52,7 @@ class KindsTest {
     assertThat(run(document().put("first", false), "stop", "nft")).isEqualTo(Exit.OK);
     assertThat(out()).isEqualTo("stopping nft sync service\n\n");
     assertThat(run(document(), "start", "nft", "shop")).isEqualTo(Exit.USAGE);
-    assertThat(err()).contains("start nft is about all of them, and takes no name");
+    assertThat(err()).contains("takes no name");
   }
 
   @Test
@@ -62,13 +62,14 @@ class KindsTest {
     run(emptied, "clear", "nft", MAP, "--yes");
     assertThat(err())
         .isEqualTo(
-            "cleared the nft elements of map inet shop clients\n"
-                + "map inet shop clients: 7 elements went out of this host's kernel\n");
+            "Cleared the nft elements of map inet shop clients.\n"
+                + "map inet shop clients: 7 elements removed from this host's kernel\n");
     run(emptied, "clear", "custom", "--yes");
-    assertThat(err()).startsWith("cleared the custom entries of all tables\n");
+    assertThat(err()).startsWith("Cleared the custom entries of all tables.\n");
     assertThat(err()).doesNotContain("kernel");
     run(emptied, "clear", "recent", "--yes");
-    assertThat(err()).endsWith("table inet shop clients: 7 rows went out of this host's kernel\n");
+    assertThat(err())
+        .endsWith("table inet shop clients: 7 entries removed from this host's kernel\n");
   }
 
   /** Scripts compare what is said of the first two. */

@@ -430,14 +430,12 @@ class LayoutsTest {
     fits(text);
     assertThat(text.replaceAll("\\s+", " "))
         .contains(
-            "session 0a1b2c3d (its key is a secret)",
-            "listener #0, service #1",
-            "backend 10.1.1.3,")
-        .contains("put there at index 120", "or before index 100", "last said at index 130");
+            "session 0a1b2c3d (secret key hidden)", "listener #0, service #1", "backend 10.1.1.3,")
+        .contains("at log index 120", "possibly before index 100", "updated at index 130");
 
     match.putObject("since").putNull("index").putNull("at").put("certain", true);
     assertThat(FindCommand.text(found).replaceAll("\\s+", " "))
-        .contains("put there before index 100, where the log begins (in the snapshot)");
+        .contains("assigned before log index 100");
   }
 
   @Test
@@ -455,8 +453,7 @@ class LayoutsTest {
     changes.addObject().put("index", 130).put("at", NOW.toString()).put("op", "clear");
     String text = HistoryCommand.text(history);
 
-    assertThat(text)
-        .contains("the log goes from index 100 to 912", "3 older ones", "it is not held now");
+    assertThat(text).contains("index 100 to 912", "3 older", "no longer exists");
     fits(text);
   }
 

@@ -246,13 +246,14 @@ class OldTextsTest {
   @Test
   void peopleAtATerminalReadPlainWords() throws Exception {
     Requests done = (request, reply) -> reply.result(0, first(true).put("result", "ok"));
-    assertThat(said(done, "start", "http", "f1")).isEqualTo("collected from now on: farm f1\n");
-    assertThat(said(done, "start", "recent")).isEqualTo("collected from now on: all tables\n");
-    assertThat(said(done, "stop", "recent")).isEqualTo("was not collected: all tables\n");
+    assertThat(said(done, "start", "http", "f1")).isEqualTo("Started replicating farm f1.\n");
+    assertThat(said(done, "start", "recent")).isEqualTo("Started replicating all tables.\n");
+    assertThat(said(done, "stop", "recent"))
+        .isEqualTo("Replication of all tables was already stopped.\n");
     assertThat(said(done, "count", "http"))
-        .isEqualTo("ssyncdctl: the cluster holds no HTTP sessions\n");
+        .isEqualTo("ssyncdctl: The cluster holds no HTTP sessions.\n");
     assertThat(said(done, "show", "http", "f1"))
-        .isEqualTo("ssyncdctl: the cluster holds nothing of farm f1\n");
+        .isEqualTo("ssyncdctl: The cluster holds no records of farm f1.\n");
     assertThat(said(done, "write", "all")).startsWith("ok: ").doesNotContain("correclty");
     assertThat(said(done, "-o", "json", "count", "http")).startsWith("{").endsWith("}\n");
   }

@@ -15,8 +15,7 @@ class PurgeTextTest {
                         + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
                         + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}")))
         .isEqualTo(
-            "purged 3 records: http f1 2, recent T1 1\n"
-                + "no file holds them any more on lb1, lb2\n");
+            "purged 3 records: http f1 2, recent T1 1\n" + "Erased from disk on: lb1, lb2\n");
   }
 
   @Test
@@ -28,9 +27,9 @@ class PurgeTextTest {
                         + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}")))
         .isEqualTo(
             "purged 0 records\n"
-                + "no file holds them any more on lb1\n"
-                + "NOT YET rid of them, purge again if it stays so: lb2\n"
-                + "NOT IN REACH, its files hold them, purge again then: lb3\n");
+                + "Erased from disk on: lb1\n"
+                + "NOT YET erased from disk on these members (purge again to confirm): lb2\n"
+                + "NOT ERASED on these unreachable members (purge again when they return): lb3\n");
   }
 
   @Test
@@ -43,7 +42,8 @@ class PurgeTextTest {
                         + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}")))
         .isEqualTo(
             "purged 1 record: custom cellar 1\n"
-                + "no file holds them any more on lb1\n"
-                + "NOT GONE from where they are used, and told anew from there: custom cellar\n");
+                + "Erased from disk on: lb1\n"
+                + "NOT REMOVED from these places, so the records will be replicated again: custom"
+                + " cellar\n");
   }
 }

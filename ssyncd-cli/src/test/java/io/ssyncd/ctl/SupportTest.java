@@ -108,7 +108,7 @@ class SupportTest {
           .contains("hooks.any = [/bin/true, ...]\n", "promotion.deadline = 10 s\n");
       assertThat(text(zip, "status.json"))
           .contains("\"refused\":1", "cannot have 2 elements", "any wording (left out)");
-      assertThat(text(zip, "metrics.txt")).isEqualTo("metrics.listen = off");
+      assertThat(text(zip, "metrics.txt")).contains("metrics.listen = off");
       assertThat(text(zip, "log.txt"))
           .endsWith("for example: (left out)\nINFO Hooks: hook changed: (left out)\nlast line\n");
       assertThat(text(zip, "kernel.txt")).contains("/proc/uptime: ");

@@ -23,7 +23,7 @@ class WriteTextTest {
                     + "'remove 192.0.2.3: to make room for newer ones',"
                     + "'leave 192.0.2.4: the cluster does not know it']}"))
         .endsWith(
-            "recent T1: 1000 to write, 1 to remove, 3 that only this host has",
+            "recent T1: 1000 to write, 1 to remove, 3 found only on this host",
             "  would write 192.0.2.1: it is not there",
             "  would write 192.0.2.2: it is not there",
             "  would remove 192.0.2.3: to make room for newer ones",

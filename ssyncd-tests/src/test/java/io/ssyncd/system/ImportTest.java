@@ -110,7 +110,7 @@ class ImportTest {
 
         assertThat(leader.ctl("import", old.at()).exit()).isEqualTo(75);
         String report = follow.end();
-        assertThat(report).contains("clears ignored: 1", "connected 2 times", "http f2: ");
+        assertThat(report).contains("clear all records: 1", "connected 2 times", "http f2: ");
       }
       int known = old.sessions();
       JsonNode again = json(leader.ctl("import", old.at(), "-o", "json").ok().out());
@@ -168,7 +168,7 @@ class ImportTest {
         assertThat(leader.output())
             .contains("frame at byte 0 is refused: empty-key")
             .contains("sent what no old master does: frame at byte ");
-        assertThat(follow.end()).contains("old master " + old.at());
+        assertThat(follow.end()).contains("legacy master " + old.at());
       }
       cluster.awaitCount("http", "f3", 1);
     }

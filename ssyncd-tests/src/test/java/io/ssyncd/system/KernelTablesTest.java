@@ -197,7 +197,7 @@ class KernelTablesTest {
             ? leader.ctl("clear", "recent", "table", "T4").ok()
             : follower.ctl("clear", "recent").ok();
 
-    assertThat(answer.err()).contains("table T4: 1 rows went out of this host's kernel");
+    assertThat(answer.err()).contains("table T4: 1 entries removed");
     cluster.awaitThat(
         "empty kernels",
         () ->

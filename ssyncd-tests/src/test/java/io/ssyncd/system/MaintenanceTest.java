@@ -31,7 +31,7 @@ class MaintenanceTest {
       Command.Result taken = out.ctl("maintenance", "on").ok();
       Member next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
-      assertThat(taken.out()).startsWith(next.name() + " serves; this host is out of service");
+      assertThat(taken.out()).startsWith(next.name() + " is serving.");
       cluster.awaitThat("keepalived is told", () -> read(out.trackFile()).equals("-254"));
       for (Member each : cluster.members()) {
         cluster.awaitThat(each.name() + " says so", () -> each.warns("out-of-service"));

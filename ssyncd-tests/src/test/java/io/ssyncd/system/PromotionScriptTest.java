@@ -83,9 +83,7 @@ class PromotionScriptTest {
               "http session data written correclty\n"
                   + "writing datarecent data written correclty\n")
           .endsWith("http farm added\n");
-      assertThat(promoted.err())
-          .contains("warning: no majority is in reach")
-          .contains("plain text");
+      assertThat(promoted.err()).contains("warning: There is no quorum").contains("plain text");
       assertThat(second.ctl("show", "mode").ok().out()).isEqualTo("master\n");
       assertThat(second.run("pgrep", "-x", "ssyncd").ok().out().lines())
           .contains(Long.toString(second.pid()));

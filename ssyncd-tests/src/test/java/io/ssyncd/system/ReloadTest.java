@@ -36,7 +36,7 @@ class ReloadTest {
       leader.pound("f1").traffic("client-", 50);
       leader.pound("f2").traffic("early-", 20);
       cluster.awaitSessions("f1", 50);
-      assertThat(leader.ctl("reload").ok().out()).startsWith("nothing has changed\n");
+      assertThat(leader.ctl("reload").ok().out()).startsWith("No settings have changed.\n");
 
       Path hook = hook();
       for (Member each : cluster.members()) {

@@ -182,7 +182,7 @@ class ToolTest {
   void aClientIsFoundWithTheEntryThatPutItThere() throws IOException {
     Command.Result text = follower.ctl("find", "client-7");
     assertThat(text.ok().out())
-        .contains("http f1, port ", "key client-7", "backend ", "put there at index ");
+        .contains("http f1, port ", "key client-7", "backend ", "at log index ");
     JsonNode entry = json(follower.ctl("-o", "json", "find", "192.0.2.1")).at("/matches/0");
     assertThat(entry.path("kind").asText()).isEqualTo("recent");
     assertThat(entry.path("scope").asText()).isEqualTo("T1");
@@ -190,7 +190,7 @@ class ToolTest {
 
     Command.Result none = follower.ctl("find", "--kind", "http", "192.0.2.1");
     assertThat(none.exit()).isEqualTo(1);
-    assertThat(none.err()).contains("nobody of that key or address");
+    assertThat(none.err()).contains("No record matches");
     assertThat(follower.ctl("find", "--scope", "basic", "client-7").exit()).isEqualTo(1);
   }
 
@@ -209,7 +209,7 @@ class ToolTest {
     assertThat(changes.path(0).path("index")).isEqualTo(found.at("/since/index"));
     assertThat(found.at("/since/certain").asBoolean()).isTrue();
     assertThat(follower.ctl("history", "moving").ok().out())
-        .contains("the log goes from index 1 to ", " put ", "backend ");
+        .contains("index 1 to ", " put ", "backend ");
     assertThat(follower.ctl("history", "--limit", "0", "moving").exit()).isEqualTo(64);
   }
 
@@ -226,7 +226,7 @@ class ToolTest {
             .doesNotContain(SECRET);
       }
     }
-    assertThat(follower.ctl("find", SECRET).out()).contains("(its key is a secret)");
+    assertThat(follower.ctl("find", SECRET).out()).contains("(secret key hidden)");
     String name = json(follower.ctl("-o", "json", "find", SECRET)).at("/matches/0/name").asText();
     assertThat(follower.ctl("find", name).ok().out()).as("by its name").contains("http basic");
   }
@@ -300,7 +300,7 @@ class ToolTest {
     third.start();
     cluster.awaitThat("all are back", () -> leader.ctl("health").exit() == 0);
     Command.Result drained = leader.ctl("drain");
-    assertThat(drained.ok().out()).contains(" serves; this daemon ends");
+    assertThat(drained.ok().out()).contains(" is serving.");
     assertThat(leader.daemon().awaitExit()).isZero();
     Member next = cluster.awaitLeader();
     assertThat(drained.out()).startsWith(next.name());

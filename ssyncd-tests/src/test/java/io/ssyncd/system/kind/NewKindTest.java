@@ -103,7 +103,7 @@ class NewKindTest {
         .isEqualTo("# cellar\n alice: 10.0.0.1\n bob: 10.0.0.2\n\n");
     assertThat(by.ctl("count", "custom").ok().out()).isEqualTo("# cellar: 2\n\n");
     assertThat(by.ctl("find", "alice").ok().out())
-        .startsWith("custom cellar, key alice\n  10.0.0.1\n  put there at index ");
+        .startsWith("custom cellar, key alice\n  10.0.0.1\n  assigned at log index ");
     assertThat(by.ctl("status").ok().out()).contains("custom (all tables)", "custom cellar");
     assertThat(by.ctl("-o", "json", "show", "custom").ok().out())
         .contains("\"kind\":\"custom\",\"scope\":\"cellar\",\"key\":\"alice\"");
