@@ -148,10 +148,11 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     try {
       numbers = Arrays.stream(spec.split("x", -1)).mapToInt(Integer::parseInt).toArray();
     } catch (NumberFormatException e) {
-      throw new PoundCfgException("spec: not BACKENDSxTTL: '" + spec + "'", e);
+      throw new PoundCfgException("--spec must have the form BACKENDSxTTL, not '" + spec + "'", e);
     }
     if (numbers.length != 2 || numbers[0] < 0 || numbers[0] > 250 || service > 250) {
-      throw new PoundCfgException("spec: not BACKENDSxTTL: '" + spec + "'");
+      throw new PoundCfgException(
+          "--spec must have the form BACKENDSxTTL with at most 250 backends, not '" + spec + "'");
     }
     List<Backend> backends = new ArrayList<>();
     for (int b = 1; b <= numbers[0]; b++) {

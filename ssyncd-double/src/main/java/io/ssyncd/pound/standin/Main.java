@@ -69,7 +69,7 @@ public final class Main {
     try {
       Farm farm = farm(options);
       if (farm.name().getBytes(StandardCharsets.UTF_8).length >= Farm.FATAL_NAME_BYTES) {
-        halt("farm name of " + farm.name().length() + " characters");
+        halt("a farm name of " + farm.name().length() + " characters crashes Pound");
       }
       PoundStandIn.Options how =
           new PoundStandIn.Options(
@@ -93,7 +93,7 @@ public final class Main {
       return name == null ? farm : new Farm(name, farm.listeners(), farm.globals());
     }
     if (name == null) {
-      throw exit(USAGE, "--config or --farm is needed");
+      throw exit(USAGE, "Specify --config or --farm.");
     }
     return Farm.ofSpec(name, options.getOrDefault("spec", "2x300"));
   }
@@ -124,7 +124,7 @@ public final class Main {
     Map<String, String> options = new HashMap<>();
     for (int i = 0; i < args.length; i += 2) {
       if (!args[i].startsWith("--") || i + 1 == args.length) {
-        throw exit(USAGE, "not understood: " + args[i]);
+        throw exit(USAGE, "Unknown argument, or option without a value: " + args[i]);
       }
       options.put(args[i].substring(2), args[i + 1]);
     }
@@ -136,7 +136,7 @@ public final class Main {
     try {
       return text == null ? otherwise : Long.parseLong(text);
     } catch (NumberFormatException e) {
-      throw exit(USAGE, "--" + name + " is not a number");
+      throw exit(USAGE, "--" + name + " must be a number.");
     }
   }
 

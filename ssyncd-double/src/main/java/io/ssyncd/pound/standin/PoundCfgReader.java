@@ -39,7 +39,7 @@ public final class PoundCfgReader {
       try {
         this.lines = Files.readAllLines(file, StandardCharsets.ISO_8859_1);
       } catch (IOException e) {
-        throw new PoundCfgException(file + ": cannot be read: " + e, e);
+        throw new PoundCfgException("cannot read " + file + ": " + e, e);
       }
     }
   }
@@ -54,7 +54,7 @@ public final class PoundCfgReader {
       try {
         return Integer.parseInt(value);
       } catch (NumberFormatException e) {
-        throw new PoundCfgException(where + ": " + word + " is not a number", e);
+        throw new PoundCfgException(where + ": " + word + " must be followed by a number", e);
       }
     }
   }
@@ -71,7 +71,7 @@ public final class PoundCfgReader {
     reader.sources.push(new Source(file));
     Farm farm = reader.farm();
     if (farm.name().isEmpty()) {
-      throw new PoundCfgException(file + ": no Name");
+      throw new PoundCfgException(file + ": the file has no Name directive");
     }
     return farm;
   }
@@ -144,7 +144,10 @@ public final class PoundCfgReader {
       }
     }
     if (type == SessionType.NONE || ttl == 0 || type.needsId() == id.isEmpty()) {
-      throw new PoundCfgException(where + ": Session needs Type, TTL and for some types ID");
+      throw new PoundCfgException(
+          where
+              + ": a Session block needs Type and TTL, and an ID only for the types COOKIE, URL and"
+              + " HEADER");
     }
     return new Service("", type, id, ttl, List.of());
   }
@@ -173,7 +176,7 @@ public final class PoundCfgReader {
       }
     }
     if (address == null) {
-      throw new PoundCfgException(where + ": BackEnd without Address");
+      throw new PoundCfgException(where + ": the BackEnd block has no Address");
     }
     return new Backend(Addresses.content(address), port, priority, disabled);
   }
@@ -187,7 +190,7 @@ public final class PoundCfgReader {
   private Line inBlock(String block) throws PoundCfgException {
     Line line = line();
     if (line == null) {
-      throw new PoundCfgException("end of file within " + block);
+      throw new PoundCfgException("the file ends inside the block " + block);
     }
     return line;
   }
@@ -217,7 +220,7 @@ public final class PoundCfgReader {
         return line;
       }
       if (sources.size() == MAX_DEPTH) {
-        throw new PoundCfgException(where + ": included too deep");
+        throw new PoundCfgException(where + ": Include directives are nested too deeply");
       }
       sources.push(new Source(Path.of(line.value)));
     }

@@ -104,7 +104,7 @@ public final class PoundStandIn implements Closeable {
     int length = farm.name().getBytes(StandardCharsets.UTF_8).length;
     if (length == 0 || length >= Farm.FATAL_NAME_BYTES) {
       throw new IllegalArgumentException(
-          "a farm name of " + length + " bytes kills Pound (1 to 26 are possible)");
+          "a farm name of " + length + " bytes crashes Pound; use 1 to 26 bytes");
     }
     return new PoundStandIn(farm, directory, options);
   }

@@ -50,7 +50,8 @@ final class ReceiveBuffer {
   void append(ByteBuffer received) throws PoundDeath {
     int count = received.remaining();
     if (end - start + count > CAPACITY) {
-      throw new PoundDeath("more than " + CAPACITY + " bytes waiting");
+      throw new PoundDeath(
+          "the receive buffer overflowed: more than " + CAPACITY + " bytes are waiting");
     }
     if (end + count > bytes.length) {
       byte[] room = end - start + count > bytes.length ? grown(end - start + count) : bytes;
@@ -88,9 +89,9 @@ final class ReceiveBuffer {
       throw new PoundDeath(
           "read "
               + used
-              + " bytes of a frame of which "
+              + " bytes of a frame, but only "
               + available
-              + " were there (len "
+              + " had arrived (declared length "
               + len()
               + ")");
     }

@@ -54,10 +54,10 @@ final class RequestHandler {
     stream.listening(false);
     byte[] key = request.key();
     if (key == null) {
-      throw new PoundDeath("WRITE with an empty key");
+      throw new PoundDeath("received a WRITE frame with an empty key");
     }
     if (!request.hasContent()) {
-      throw new PoundDeath("WRITE with empty content");
+      throw new PoundDeath("received a WRITE frame with empty content");
     }
     put(request, key);
     stream.listening(before);
@@ -72,7 +72,10 @@ final class RequestHandler {
     ServiceTable service = tables.service(listener, position(request.service()));
     if (service == null) {
       throw new PoundDeath(
-          "WRITE for service " + request.service() + ", which listener " + listener + " has not");
+          "received a WRITE frame for service "
+              + request.service()
+              + ", which does not exist in listener "
+              + listener);
     }
     int backend = position(request.backend());
     if (!service.hasBackend(backend)) {

@@ -37,7 +37,7 @@ public record Session(
   public static Session parse(String line) {
     String[] f = line.split(" ", -1);
     if (f.length != 6) {
-      throw new IllegalArgumentException("not a line of dump: " + f.length + " fields");
+      throw new IllegalArgumentException("a dump line must have 6 fields, not " + f.length);
     }
     return new Session(
         Integer.parseInt(f[0]),

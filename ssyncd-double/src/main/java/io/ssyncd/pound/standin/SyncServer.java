@@ -110,7 +110,7 @@ final class SyncServer implements Closeable {
     } catch (DeathInThread e) {
       reason = e.reason;
     } catch (IOException | RuntimeException e) {
-      reason = "receiving thread: " + e;
+      reason = "the receiving thread failed: " + e;
     }
     reason = closeAll(reason);
     if (reason != null) {
@@ -127,7 +127,7 @@ final class SyncServer implements Closeable {
       selector.close();
       return reason;
     } catch (IOException e) {
-      return reason == null ? "closing: " + e : reason;
+      return reason == null ? "cannot close the connections: " + e : reason;
     }
   }
 

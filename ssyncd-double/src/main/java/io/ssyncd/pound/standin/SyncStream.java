@@ -154,7 +154,7 @@ final class SyncStream implements Announcer {
     try {
       connection.close();
     } catch (IOException e) {
-      throw new UncheckedIOException("closing a connection after a failed send", e);
+      throw new UncheckedIOException("cannot close a connection after a failed send", e);
     }
   }
 }

@@ -118,13 +118,13 @@ class PoundCfgTest {
 
   @ParameterizedTest
   @CsvSource({
-    "'Name f\nListenHTTP\n', end of file within listener",
-    "'Name f\nListenHTTP\nPort x\nEnd\n', line 3: Port is not a number",
+    "'Name f\nListenHTTP\n', ends inside the block listener",
+    "'Name f\nListenHTTP\nPort x\nEnd\n', line 3: Port must be followed by a number",
     "'Name f\nService\nSession\nType FOO\nEnd\n', line 4: unknown session type FOO",
     "'Name f\nService\nSession\nType IP\nEnd\nEnd\n', 'line 3: Session needs'",
-    "'Name f\nService\nBackEnd\nPort 1\nEnd\nEnd\n', line 3: BackEnd without Address",
+    "'Name f\nService\nBackEnd\nPort 1\nEnd\nEnd\n', line 3: the BackEnd block has no Address",
     "'Daemon 0\n', no Name",
-    "'Include \"/nonexistent.cfg\"\n', cannot be read",
+    "'Include \"/nonexistent.cfg\"\n', cannot read",
   })
   void errorsNameWhatIsWrong(String text, String message) {
     assertThatThrownBy(() -> read(text))

@@ -80,7 +80,7 @@ class ReceiveBufferTest {
 
     assertThatThrownBy(() -> take(Arrays.copyOf(frame, at)))
         .isInstanceOf(PoundDeath.class)
-        .hasMessageContaining("of which " + at);
+        .hasMessageContaining("only " + at + " ");
   }
 
   @ParameterizedTest

@@ -40,10 +40,14 @@ final class Backends {
     }
     Optional<MapShape> set = maps.find(name);
     Optional<String> objection =
-        set.isEmpty() ? Optional.of("it is not there") : objection(set.get(), map);
+        set.isEmpty() ? Optional.of("the set does not exist") : objection(set.get(), map);
     if (objection.isPresent()) {
       tally.note(
-          "set " + name + ": " + objection.get() + "; elements are written whatever their backend");
+          "The backend set "
+              + name
+              + " cannot be used, because "
+              + objection.get()
+              + ". Elements are written without checking that their backend exists.");
       return ALL;
     }
     Set<Bytes> known = new HashSet<>();
@@ -67,7 +71,7 @@ final class Backends {
   private static Optional<String> objection(MapShape set, MapShape map) {
     return set.key().equals(map.data())
         ? Optional.of("its keys are intervals").filter(unused -> set.intervals())
-        : Optional.of("its keys are " + set.key() + ", not " + map.data());
+        : Optional.of("its keys have the type " + set.key() + ", not " + map.data());
   }
 
   /** That of the longest glob that fits: it says most of the map. */

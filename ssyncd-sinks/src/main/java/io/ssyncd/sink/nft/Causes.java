@@ -94,9 +94,10 @@ final class Causes {
         : Optional.of(
             new Warning(
                 MISSING,
-                "there is no map "
+                "This host lacks these nftables maps: "
                     + String.join(", ", missing)
-                    + ": if this host takes over, clients lose their backends"));
+                    + ". If it takes over, their clients lose their backends. Load the farm's"
+                    + " rules."));
   }
 
   private Optional<MapShape> find(String map) {

@@ -16,7 +16,7 @@ final class ElementText {
   static String value(FieldTypes type, Bytes data, long endMs, long nowMs) {
     String to = type.equals(FieldTypes.NONE) ? "" : "-> " + type.text(data) + ", ";
     long seconds = Math.abs(endMs - nowMs) / 1_000;
-    return to + (endMs > nowMs ? seconds + " s left" : "its time was over " + seconds + " s ago");
+    return to + (endMs > nowMs ? seconds + " s left" : "expired " + seconds + " s ago");
   }
 
   /** The same of an element of a map. */

@@ -128,7 +128,8 @@ final class ElementWriter {
       written.addAll(some);
       shorten(some, millisSince(began));
     } else if (tries == TRIES) {
-      some.forEach(each -> failed.put(each, "it changed each time that it was to be written"));
+      some.forEach(
+          each -> failed.put(each, "the element changed during every attempt to write it"));
     } else {
       List<Element> rest = due(withoutRefused(some, refusals));
       int half = rest.size() / 2;
@@ -254,7 +255,7 @@ final class ElementWriter {
         case OTHER -> {
           rest.stream()
               .filter(each -> each.key().equals(key))
-              .forEach(each -> failed.put(each, "the kernel refused it"));
+              .forEach(each -> failed.put(each, "the kernel refused the element"));
           rest.removeIf(failed::containsKey);
         }
       }
@@ -286,7 +287,7 @@ final class ElementWriter {
   }
 
   private void check() throws InterruptedException, FencedException {
-    String where = "after " + done + " elements of " + map.name();
+    String where = "after " + done + " elements of map " + map.name();
     if (Thread.interrupted()) {
       throw new InterruptedException("the write was interrupted " + where);
     }

@@ -58,9 +58,9 @@ final class MapErasure {
       try {
         int count = empty(map);
         lost.put(new Scope(Kind.NFT, map.name()), count);
-        log.info("map {} was emptied of {} elements", map.name(), count);
+        log.info("Cleared the nftables map {}: removed {} elements.", map.name(), count);
       } catch (NoSuchFileException e) {
-        log.info("map {} went away meanwhile, with its elements", map.name());
+        log.info("The nftables map {} disappeared before it could be cleared.", map.name());
       } catch (IOException e) {
         failures.add(map.name(), e);
       }
@@ -86,7 +86,7 @@ final class MapErasure {
         return lost;
       }
     }
-    throw new IOException("elements of before are still there after " + lost + " were deleted");
+    throw new IOException("the map still has old elements after " + lost + " were deleted");
   }
 
   private static boolean isNewer(MapShape map, Element each, long thanMs) {
@@ -114,7 +114,8 @@ final class MapErasure {
         MapShape map = maps.find(its.getKey()).orElse(null);
         gone += map == null ? 0 : forget(map, its.getValue());
       } catch (NoSuchFileException e) {
-        log.info("map {} went away meanwhile, with its elements", its.getKey());
+        log.info(
+            "The nftables map {} disappeared before its elements could be purged.", its.getKey());
       } catch (IOException e) {
         failures.add(its.getKey(), e);
       }
@@ -129,7 +130,7 @@ final class MapErasure {
     ElementWriter writer = new ElementWriter(maps, map, Fence.NONE, there);
     writer.look(WantedElements.keys(map, keys));
     int gone = writer.remove(List.copyOf(there.keySet()));
-    log.info("{} elements of map {} were purged", gone, map.name());
+    log.info("Purged {} elements from the nftables map {}.", gone, map.name());
     return gone;
   }
 }

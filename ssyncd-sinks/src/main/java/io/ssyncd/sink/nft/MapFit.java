@@ -65,7 +65,7 @@ final class MapFit {
         .map(
             entry ->
                 Readiness.notReady(
-                    "the map %s has the type %s, but its sessions have the type %s"
+                    "the map %s has the type %s, but its replicated elements have the type %s"
                         .formatted(
                             map.name(),
                             ElementText.type(map.key(), map.data()),
@@ -90,7 +90,7 @@ final class MapFit {
     return live <= limit
         ? Readiness.READY
         : Readiness.notReady(
-            "the map %s has the size %d, but the cluster has more sessions for it"
+            "the map %s has the size %d, which is too small for its replicated elements"
                 .formatted(map.name(), map.size()));
   }
 }

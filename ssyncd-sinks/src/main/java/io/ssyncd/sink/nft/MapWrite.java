@@ -77,7 +77,10 @@ final class MapWrite {
     look(writer);
     plan(backends);
     if (takenOut > 0) {
-      tally.note(takenOut + " elements were taken out of the map, and are leaving the cluster");
+      tally.note(
+          takenOut
+              + " elements were deleted from the local map. They are not restored, because their"
+              + " deletion is being replicated.");
     }
     if (order.dryRun()) {
       return foresee();
@@ -93,7 +96,8 @@ final class MapWrite {
     writer.put(writes, !order.routine() || order.serving());
     tally
         .unchanged(writer.inPlace())
-        .refused(Reason.EXPIRED, writer.expired(), "their time was over")
+        .refused(
+            Reason.EXPIRED, writer.expired(), "the elements expired before they could be written")
         .refused(Reason.TABLE_FULL, writer.full(), whyFull());
     writer
         .failed()
@@ -121,7 +125,9 @@ final class MapWrite {
   }
 
   private String whyFull() {
-    return "the map takes " + map.size() + " elements; those with the latest ends are in";
+    return "the map is limited to "
+        + map.size()
+        + " elements; those that expire last were given priority";
   }
 
   /** A listing may miss elements that are there: who seems to be taken out is asked for. */
@@ -157,7 +163,7 @@ final class MapWrite {
       if (here != null && ElementWriter.isInPlace(each, here)) {
         tally.unchanged(1);
       } else if (each.endMs() <= now) {
-        tally.refused(Reason.EXPIRED, () -> "its time was over");
+        tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else if (here == null && seen.test(each.key())) {
         takenOut++;
       } else if (!backends.test(each.data())) {
@@ -182,10 +188,14 @@ final class MapWrite {
         dropped.add(here.key());
         planned(
             "remove",
-            () -> ElementText.of(map, here) + ": the cluster let go of it after its last packet");
+            () ->
+                ElementText.of(map, here)
+                    + ": the element was deleted from the replicated state after its last packet");
       } else {
         tally.extra(1);
-        planned("leave", () -> ElementText.of(map, here) + ": the cluster does not know it");
+        planned(
+            "leave",
+            () -> ElementText.of(map, here) + ": the element is not in the replicated state");
       }
     }
   }
@@ -203,8 +213,8 @@ final class MapWrite {
 
   private String because(@Nullable Element here) {
     return here == null
-        ? "it is not there"
-        : "it is there " + ElementText.value(map, here) + ", and was used since";
+        ? "the element is missing from the local map"
+        : "the local element (" + ElementText.value(map, here) + ") is older";
   }
 
   /** Packets go on all the while: what they made of an element since is no mismatch. */
@@ -227,11 +237,15 @@ final class MapWrite {
       if (isInPlace(each)) {
         tally.applied(1);
       } else if (here != null) {
-        tally.mismatched(ElementText.of(map, each) + ": read back " + ElementText.value(map, here));
+        tally.mismatched(
+            ElementText.of(map, each)
+                + ": after the write, the map has "
+                + ElementText.value(map, here));
       } else if (each.endMs() <= System.currentTimeMillis()) {
-        tally.refused(Reason.EXPIRED, () -> "its time was over");
+        tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else {
-        tally.mismatched(ElementText.of(map, each) + ": not in the map after it was written");
+        tally.mismatched(
+            ElementText.of(map, each) + ": the element is missing from the map after the write");
       }
     }
   }

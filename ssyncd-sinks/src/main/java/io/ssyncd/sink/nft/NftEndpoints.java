@@ -43,7 +43,7 @@ public final class NftEndpoints implements EndpointFactory {
   @Override
   public NftEndpoint open(Feed feed) {
     if (!feed.equals(NftSource.FEED)) {
-      throw new IllegalArgumentException("not the feed of nftables maps: " + feed);
+      throw new IllegalArgumentException("expected the nftables record source, but got " + feed);
     }
     if (config.maps().toString().isEmpty()) {
       throw new IllegalArgumentException(NftSection.NO_MAPS);
@@ -108,7 +108,11 @@ public final class NftEndpoints implements EndpointFactory {
                     entry.usedMs()))
         .orElseGet(
             () ->
-                Fields.of("text", "a later release of ssyncd wrote it", "usedMs", record.usedMs()));
+                Fields.of(
+                    "text",
+                    "(written by a newer ssyncd release; cannot be shown)",
+                    "usedMs",
+                    record.usedMs()));
   }
 
   @Override

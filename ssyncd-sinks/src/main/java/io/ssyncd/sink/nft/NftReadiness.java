@@ -112,7 +112,8 @@ final class NftReadiness implements ReadinessPoller.Check {
       if (scope.kind() == Kind.NFT && !scopes.selects(scope.name())) {
         result =
             result.worse(
-                Readiness.notReady("nft.maps leaves out the map " + scope.name()).asDeliberate());
+                Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
+                    .asDeliberate());
       }
     }
     fit.retain(selected.keySet());

@@ -16,8 +16,9 @@ import java.util.regex.Pattern;
 /** Reads {@code nft}: maps of nftables. */
 public final class NftSection {
   static final String NO_MAPS =
-      "nft.maps names no map that holds sessions, such as maps = [\"inet shop clients*\"]: other"
-          + " sets with timeouts, bans and rate limits, are nobody's sessions";
+      "nft.maps must list the maps that hold sticky sessions, for example maps = [\"inet shop"
+          + " clients*\"]; ssyncd does not guess, because other sets with timeouts may be bans or"
+          + " rate limits";
 
   private static final String FAMILIES = "ip, ip6, inet, arp, bridge or netdev";
 
@@ -64,7 +65,9 @@ public final class NftSection {
         .map(
             glob ->
                 WarningCatalogue.NFT_MAPS_TWICE.with(
-                    "nft.maps names \"" + glob + "\" twice: is one missing?"))
+                    "nft.maps lists \""
+                        + glob
+                        + "\" twice. Check whether one of the two should name another map."))
         .toList();
   }
 
@@ -73,14 +76,13 @@ public final class NftSection {
     if (!GLOB.matcher(name).matches()) {
       in.wrong(
           key,
-          "names "
+          "must name "
               + what
-              + " by three words, FAMILY TABLE NAME, such as \"inet shop clients\", where FAMILY is"
-              + " "
+              + " as FAMILY TABLE NAME, for example \"inet shop clients\", where FAMILY is "
               + FAMILIES
               + "; \""
               + name
-              + "\" is none");
+              + "\" does not have that form");
     }
   }
 
@@ -89,9 +91,9 @@ public final class NftSection {
     for (String glob : backends.names()) {
       String set = backends.string(glob, "");
       check(backends, glob, glob, "maps");
-      check(backends, glob, set, "the set of their backends");
+      check(backends, glob, set, "the backend set");
       if (isGlob(set)) {
-        backends.wrong(glob, "is one set, not a glob: \"" + set + "\"");
+        backends.wrong(glob, "must name one set, not a glob: \"" + set + "\"");
       }
       sets.put(glob, set);
     }
@@ -103,22 +105,26 @@ public final class NftSection {
     for (String map : fromRecent.names()) {
       check(fromRecent, map, map, "a map");
       if (isGlob(map)) {
-        fromRecent.wrong(map, "is one map, not a glob");
+        fromRecent.wrong(map, "must name one map, not a glob");
       } else if (!maps.match(map)) {
-        fromRecent.wrong(map, "is a map that nft.maps leaves out: name it there as well");
+        fromRecent.wrong(map, "names a map that is not in nft.maps; add the map to nft.maps");
       }
       KindSettings its = fromRecent.section(map);
       String tables = its.required("tables");
       if (!RECENT.matcher(tables).matches()) {
         its.wrong(
             "tables",
-            "has one *, for the digits of a backend's mark, as in \"_shop_0x*_sessions\"; \""
+            "must contain exactly one *, after 0x, for the digits of a backend's mark, as in"
+                + " \"_shop_0x*_sessions\"; \""
                 + tables
-                + "\" fits no such tables");
+                + "\" does not");
         tables = "0x*";
       }
       if (!its.has("seconds")) {
-        its.wrong("seconds", "is missing: for how long the rules of these tables count an entry");
+        its.wrong(
+            "seconds",
+            "is missing; set it to the --seconds value of the iptables rules that use these"
+                + " tables");
       }
       all.put(map, new RecentTables(tables, its.integer("seconds", 60, 1, Integer.MAX_VALUE)));
     }

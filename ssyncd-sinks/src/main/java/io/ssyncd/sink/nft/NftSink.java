@@ -108,7 +108,10 @@ public final class NftSink implements SessionSink {
     try {
       reports = maps.use(in -> write(ours, in, failures));
     } catch (IOException e) {
-      warnings.warn(Causes.UNAVAILABLE, "", "nftables cannot be asked: " + e.getMessage());
+      warnings.warn(
+          Causes.UNAVAILABLE,
+          "",
+          "Cannot access nftables, so no elements can be written: " + e.getMessage());
       throw e;
     } finally {
       warnings.end(ours);
@@ -206,9 +209,10 @@ public final class NftSink implements SessionSink {
     ScopeReport.Tally tally = new ScopeReport.Tally(new Scope(Kind.NFT, name));
     if (map.objection().isPresent()) {
       int count = scopes.count(name, order.table());
-      String why = "map " + name + " cannot have them: " + map.objection().get();
+      String why = "the map " + name + " cannot hold replicated elements: " + map.objection().get();
       if (count > 0) {
-        warnings.warn(Causes.DIFFERS, name, why + "; " + count + " elements are not written");
+        warnings.warn(
+            Causes.DIFFERS, name, count + " elements are not written, because " + why + ".");
       }
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
@@ -251,7 +255,11 @@ public final class NftSink implements SessionSink {
       tally.refused(
           Reason.TYPE_DIFFERS,
           recent.strangers(map, order.table()),
-          "clients of " + recent + " that are no " + map.key() + " have no map in from-recent");
+          "clients of "
+              + recent
+              + " whose address is not of type "
+              + map.key()
+              + " have no map in nft.from-recent");
     }
   }
 
@@ -262,30 +270,32 @@ public final class NftSink implements SessionSink {
       warnings.warn(
           Causes.DIFFERS,
           map.name(),
-          "map "
+          differ
+              + " elements do not fit the type of the nftables map "
               + map.name()
-              + " cannot have "
-              + differ
-              + " elements: "
+              + " and are not written. Example: "
               + Redaction.quote(example));
     }
     if (Causes.isNearlyFull(map, elements)) {
       warnings.warn(
           Causes.FULL,
           map.name(),
-          "map "
+          "The nftables map "
               + map.name()
-              + " takes "
+              + " is at least 90 % full (size "
               + map.size()
-              + " elements, and has nearly as many: declare it with a larger size");
+              + "). A full map cannot store new clients. Declare the map with a larger size.");
     }
   }
 
   /** The report on a map that is not there: nothing of it can be written. */
   private ScopeReport missing(WriteOrder order, String name) {
     int count = scopes.count(name, order.table());
-    String why = scopes.selects(name) ? "there is no map " + name : "nft.maps leaves out " + name;
-    warnings.warn(Causes.MISSING, name, why + "; " + count + " elements are not written");
+    String why =
+        scopes.selects(name)
+            ? "the nftables map " + name + " does not exist"
+            : "nft.maps does not include the map " + name;
+    warnings.warn(Causes.MISSING, name, count + " elements are not written, because " + why + ".");
     return new ScopeReport.Tally(new Scope(Kind.NFT, name))
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
@@ -294,7 +304,8 @@ public final class NftSink implements SessionSink {
 
   private static ScopeReport logged(ScopeReport report) {
     log.info(
-        "{}: {} written, {} unchanged, {} removed, {} refused, {} mismatched, {} extra",
+        "Write to {} finished: {} written, {} unchanged, {} removed, {} refused, {} mismatched on"
+            + " read-back, {} only in the kernel.",
         report.scope(),
         report.applied(),
         report.unchanged(),
@@ -304,7 +315,7 @@ public final class NftSink implements SessionSink {
         report.extra());
     if (!report.complete()) {
       log.warn(
-          "{} is not complete, for example: {}",
+          "Some elements could not be written to {}. Example: {}",
           report.scope(),
           Redaction.quote(report.examples().stream().findFirst().orElse("")));
     }
@@ -348,7 +359,7 @@ public final class NftSink implements SessionSink {
             return what.by(in, new MapErasure(in));
           });
     } catch (FencedException e) {
-      throw new IllegalStateException("a fence fell that always holds", e);
+      throw new IllegalStateException("an operation that cannot be cancelled was cancelled", e);
     }
   }
 }

@@ -64,7 +64,7 @@ final class SharedMaps implements AutoCloseable {
       return closed ? otherwise : question.to(maps());
     } catch (IOException e) {
       failed(e);
-      log.debug("the kernel's maps cannot be asked: {}", e.toString());
+      log.debug("Cannot query the nftables maps: {}", e.toString());
       return otherwise;
     } finally {
       lock.unlock();

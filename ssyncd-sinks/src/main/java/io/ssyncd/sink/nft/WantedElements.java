@@ -51,7 +51,9 @@ final class WantedElements {
       if (entry.isEmpty()) {
         tally.refused(
             Reason.TYPE_DIFFERS,
-            () -> ElementText.key(record.key()) + ": a later release of ssyncd wrote it");
+            () ->
+                ElementText.key(record.key())
+                    + ": a newer ssyncd release wrote this element in an unknown format");
       } else if (!fits(entry.get())) {
         tally.refused(Reason.TYPE_DIFFERS, () -> differs(entry.get()));
       } else {
@@ -66,9 +68,9 @@ final class WantedElements {
   }
 
   private String differs(NftEntry entry) {
-    return "the cluster has "
+    return "the replicated element has the type "
         + ElementText.type(entry.keyType(), entry.dataType())
-        + ", the map here "
+        + ", but the local map has the type "
         + ElementText.type(map.key(), map.data());
   }
 
@@ -84,7 +86,9 @@ final class WantedElements {
       tally.refused(
           Reason.TYPE_DIFFERS,
           count,
-          "clients of xt_recent tables need a map of addresses to marks, here is one of " + type);
+          "clients of xt_recent tables need a map from addresses to marks, but this map has the"
+              + " type "
+              + type);
       return;
     }
     int taken = 0;
@@ -97,7 +101,7 @@ final class WantedElements {
       }
     }
     if (taken > 0) {
-      tally.note(taken + " of its clients are those of " + clients);
+      tally.note(taken + " of this map's clients come from " + clients + ".");
     }
   }
 

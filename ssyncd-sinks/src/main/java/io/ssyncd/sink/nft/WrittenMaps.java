@@ -118,7 +118,8 @@ final class WrittenMaps {
       ElementSample sample = each.getValue();
       Optional<MapShape> map = sample.isDue(generation) ? in.find(each.getKey()) : Optional.empty();
       if (map.isPresent() && sample.findsLoss(in, map.get(), limit)) {
-        log.info("The map {} has lost elements. They will be written again.", each.getKey());
+        log.info(
+            "The nftables map {} has lost elements. They will be written again.", each.getKey());
         samples.remove(each.getKey());
         add(map.get(), Map.of());
         found.add(new Scope(Kind.NFT, each.getKey()));
@@ -152,7 +153,9 @@ final class WrittenMaps {
     for (Map.Entry<String, Written> written : known.entrySet()) {
       Optional<MapShape> now = in.find(written.getKey());
       if (now.isPresent() && !now.get().identity().equals(written.getValue().identity())) {
-        log.info("map {} was made anew", written.getKey());
+        log.info(
+            "The nftables map {} was re-created. Its elements will be written again.",
+            written.getKey());
         add(now.get(), Map.of());
         samples.remove(written.getKey());
         found.add(new Scope(Kind.NFT, written.getKey()));

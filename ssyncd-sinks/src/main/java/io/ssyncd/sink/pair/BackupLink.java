@@ -142,7 +142,10 @@ final class BackupLink implements TableListener, AutoCloseable {
       drop("no-hello");
     } catch (IOException e) {
       if (!closed.get()) {
-        log.info("old backup {}: {}", name(), e.getMessage());
+        log.info(
+            "Cannot read from the legacy backup {}, so its connection is closed: {}",
+            name(),
+            e.getMessage());
       }
     } finally {
       close();
@@ -181,12 +184,15 @@ final class BackupLink implements TableListener, AutoCloseable {
       }
     } catch (IOException e) {
       if (!closed.get()) {
-        log.info("old backup {} is gone: {}", name(), e.getMessage());
+        log.info("Lost the connection to the legacy backup {}: {}", name(), e.getMessage());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (RuntimeException e) {
-      log.error("old backup {}: a bug", name(), e);
+      log.error(
+          "Unexpected error while sending to the legacy backup {}. Closing its connection.",
+          name(),
+          e);
       drop("bug");
     } finally {
       close();
@@ -210,7 +216,7 @@ final class BackupLink implements TableListener, AutoCloseable {
       }
     }
     frames.flush();
-    log.info("old backup {} was told of {} records", name(), sent);
+    log.info("Sent a full dump to the legacy backup {}: {} records.", name(), sent);
   }
 
   private static void send(Entry entry, BackupFrames frames)
@@ -235,7 +241,7 @@ final class BackupLink implements TableListener, AutoCloseable {
     if (toDrop == null) {
       toDrop = why;
       counters.dropped(why);
-      log.warn("old backup {} is cut off: {}", name(), why);
+      log.warn("Disconnected the legacy backup {} (reason: {}).", name(), why);
     }
   }
 
@@ -245,7 +251,7 @@ final class BackupLink implements TableListener, AutoCloseable {
       try {
         socket.close();
       } catch (IOException e) {
-        log.debug("closing an old backup: {}", e.toString());
+        log.debug("Cannot close the connection to a legacy backup: {}", e.toString());
       }
     }
   }

@@ -108,7 +108,8 @@ public final class BackupListener implements AutoCloseable {
     try {
       thread.execute(this::lookAfterAll);
     } catch (RejectedExecutionException e) {
-      log.debug("old backups: the end has come before", e);
+      log.debug(
+          "Skipped a check of the listener for legacy backups, because the listener is closed.", e);
     }
   }
 
@@ -135,21 +136,23 @@ public final class BackupListener implements AutoCloseable {
     if (ids > 0 && !links.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_IDS.with(
-              ids + " changes were not sent to old backups: an id over 255 would be another's"));
+              ids
+                  + " changes were not sent to legacy backups, because the legacy protocol cannot"
+                  + " carry a listener, service or backend ID over 255."));
     }
     if (links.stream().anyMatch(BackupLink::lacks)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.with(
-              "old backups are not told of sessions whose service or backend this host's pound.cfg"
-                  + " does not have: "
-                  + counters.notSent().get(BackupFrames.NO_PLACE)
-                  + " changes so far"));
+              counters.notSent().get(BackupFrames.NO_PLACE)
+                  + " session changes were not sent to legacy backups, because this host's"
+                  + " pound.cfg lacks their service or backend."));
     }
     if (counters.oneService() && !links.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.with(
-              "an old backup keeps one service of each listener, that whose first session came"
-                  + " last: it cannot take over for the others"));
+              "A listener has sessions in several services, but a legacy backup stores only one"
+                  + " service per listener. If the legacy backup takes over, the sessions of the"
+                  + " other services are lost."));
     }
     return all;
   }
@@ -160,11 +163,11 @@ public final class BackupListener implements AutoCloseable {
       if (wanted && server == null) {
         open();
       } else if (!wanted && server != null) {
-        shut(closed ? "the node is being closed" : "this node does not lead any more");
+        shut(closed ? "ssyncd is shutting down" : "this member is no longer the leader");
       }
       dropThoseThatHaveTo();
     } catch (RuntimeException e) {
-      log.error("old backups are not looked after, with an unexpected error", e);
+      log.error("Unexpected error while managing the connections of legacy backups.", e);
     }
   }
 
@@ -180,11 +183,14 @@ public final class BackupListener implements AutoCloseable {
       problem = "";
       ServerSocket taken = opened;
       daemonThread(() -> accept(taken), "old-backups-accept").start();
-      log.info("old backups are served at {}", name());
+      log.info("Listening for legacy backups on {}.", name());
     } catch (IOException e) {
       closeQuietly(opened);
       String text =
-          "old backups cannot be served at " + name() + ", tried again: " + e.getMessage();
+          "Cannot listen for legacy backups on "
+              + name()
+              + " (retrying automatically): "
+              + e.getMessage();
       if (!text.equals(problem)) {
         problem = text;
         log.warn("{}", text);
@@ -210,7 +216,7 @@ public final class BackupListener implements AutoCloseable {
         }
       } catch (IOException e) {
         if (!from.isClosed()) {
-          complain("an old backup could not be taken: " + e);
+          complain("Cannot accept a connection from a legacy backup: " + e);
           LockSupport.parkNanos(AFTER_FAILURE.toNanos());
         }
       }
@@ -221,7 +227,8 @@ public final class BackupListener implements AutoCloseable {
   private void complain(String what) {
     long count = complaints.toSay(System.nanoTime());
     if (count > 0) {
-      log.warn("{}{}", what, count == 1 ? "" : "; one of " + count + " since the last was said");
+      log.warn(
+          "{}{}", what, count == 1 ? "" : " (" + count + " occurrences since the last warning)");
     }
   }
 
@@ -239,14 +246,19 @@ public final class BackupListener implements AutoCloseable {
     }
     // Before anything is told: no change may fall between the two.
     changes.onApplied(link);
-    log.info("old backup {} has come", link.name());
+    log.info("The legacy backup {} has connected.", link.name());
     daemonThread(link::hear, "old-backup-hear").start();
     daemonThread(link::tell, "old-backup-tell").start();
   }
 
   private void refuse(Socket socket, String why) throws IOException {
     counters.dropped(why);
-    complain(socket.getRemoteSocketAddress() + " is no old backup that is served: " + why);
+    complain(
+        "Refused a connection from "
+            + socket.getRemoteSocketAddress()
+            + " on the port for legacy backups (reason: "
+            + why
+            + ").");
     socket.close();
   }
 
@@ -255,7 +267,10 @@ public final class BackupListener implements AutoCloseable {
       String why = link.isClosed() ? null : link.toDrop(config.patience().toNanos());
       if (why != null) {
         counters.dropped(why);
-        log.warn("old backup {} is cut off, and has to ask anew: {}", link.name(), why);
+        log.warn(
+            "Disconnected the legacy backup {} (reason: {}). It must reconnect to get a full dump.",
+            link.name(),
+            why);
         link.close();
       }
       if (link.isClosed()) {
@@ -266,7 +281,7 @@ public final class BackupListener implements AutoCloseable {
   }
 
   private void shut(String why) {
-    log.info("old backups are not served any more: {}", why);
+    log.info("Stopped serving legacy backups, because {}.", why);
     closeQuietly(server);
     server = null;
     for (BackupLink link : links) {
@@ -280,7 +295,7 @@ public final class BackupListener implements AutoCloseable {
         socket.close();
       }
     } catch (IOException e) {
-      log.debug("closing the port of old backups: {}", e.toString());
+      log.debug("Cannot close the port for legacy backups: {}", e.toString());
     }
   }
 
@@ -291,7 +306,7 @@ public final class BackupListener implements AutoCloseable {
     thread.shutdown();
     try {
       if (!thread.awaitTermination(5, TimeUnit.SECONDS)) {
-        log.warn("the port of old backups was not closed in time");
+        log.warn("Timed out while closing the port for legacy backups.");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

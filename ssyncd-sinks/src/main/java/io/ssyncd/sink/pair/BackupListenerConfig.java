@@ -24,7 +24,8 @@ public record BackupListenerConfig(
   public BackupListenerConfig {
     allow = List.copyOf(allow);
     if (allow.isEmpty()) {
-      throw new IllegalArgumentException("nobody would be allowed");
+      throw new IllegalArgumentException(
+          "the list of addresses allowed as legacy backups must not be empty");
     }
   }
 

@@ -82,7 +82,10 @@ final class CatchUpDump {
       }
     } catch (IOException e) {
       // The next connection begins with a dump.
-      log.debug("http {}: the dump after a write was not requested", link.config().farm(), e);
+      log.debug(
+          "Farm {}: cannot request a session dump from Pound after a write.",
+          link.config().farm(),
+          e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {

@@ -45,20 +45,22 @@ record DryRun(List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror
         .forEach(
             session ->
                 tally.planned(
-                    "leave", () -> WritePlan.where(session) + ": the cluster does not know it"));
+                    "leave",
+                    () ->
+                        WritePlan.where(session) + ": the session is not in the replicated state"));
   }
 
   private String there(HttpSession wanted) {
     HttpSession there = mirror.get(wanted.key(), before);
     if (there == null) {
-      return "it is not there";
+      return "the session is missing from Pound";
     }
     long older = (wanted.lastAccessMs() - there.lastAccessMs()) / 1000;
-    return "there at backend "
+    return "Pound has the session on backend "
         + there.backend()
         + " at "
         + there.address().latin1()
-        + (older > 0 ? ", used " + older + " s earlier" : "");
+        + (older > 0 ? ", last used " + older + " s earlier" : "");
   }
 
   /** Says what the file on disk would refuse, if Pound has read another one. */
@@ -75,13 +77,19 @@ record DryRun(List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror
       }
     }
     tally.note(
-        "once Pound is restarted with "
+        "If Pound is restarted with the current "
             + file.config().file()
-            + " as it is now, "
+            + ", "
             + (lost.isEmpty()
                 ? "all sessions keep their backends"
                 : lost.entrySet().stream()
-                    .map(each -> each.getValue() + " sessions are refused: " + each.getKey().word())
-                    .collect(Collectors.joining(", "))));
+                    .map(
+                        each ->
+                            each.getValue()
+                                + " sessions will be refused ("
+                                + each.getKey().word()
+                                + ")")
+                    .collect(Collectors.joining(", ")))
+            + ".");
   }
 }

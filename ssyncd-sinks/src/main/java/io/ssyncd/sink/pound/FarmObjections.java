@@ -31,8 +31,8 @@ final class FarmObjections {
       warnings.add(
           WarningCatalogue.NO_CONFIGURATION.with(
               String.format(
-                  "http.farms.%s.config %s does not exist: until it does, the farm's sessions are"
-                      + " collected here, but never written",
+                  "http.farms.%s.config names %s, which does not exist. Until the file exists, this"
+                      + " member can ingest the farm's sessions but cannot write them to Pound.",
                   farm, config)));
       return;
     }
@@ -42,17 +42,17 @@ final class FarmObjections {
         warnings.add(
             WarningCatalogue.GLOBAL_SESSIONS.with(
                 config
-                    + " keeps sessions in services outside of listeners: Pound does not tell where"
-                    + " they belong, so they are lost at a failover; move these services into"
-                    + " listeners"));
+                    + " has sticky sessions in global services (outside any listener). Pound does"
+                    + " not report which service these sessions belong to, so they are lost at a"
+                    + " failover. Move these services into listeners."));
       }
       if (!hasTool) {
         warnings.add(
             WarningCatalogue.MAINTENANCE_UNKNOWN.with(
                 "http.farms."
                     + farm
-                    + ".poundctl is not set: a service or backend that is disabled by poundctl is"
-                    + " enabled again after a failover"));
+                    + ".poundctl is not set, so a service or backend that you disable with poundctl"
+                    + " is enabled again after a failover."));
       }
     } catch (FarmConfigException e) {
       warnings.add(WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
@@ -65,7 +65,7 @@ final class FarmObjections {
             why ->
                 warnings.add(
                     WarningCatalogue.POUNDCTL_FAILED.with(
-                        "http.farms.%s.poundctl.program cannot be: %s; until it can, writes are read back by a dump alone"
+                        "http.farms.%s.poundctl.program cannot be run: %s. Until this is fixed, writes to Pound are verified only with a session dump."
                             .formatted(farm, why))));
   }
 }

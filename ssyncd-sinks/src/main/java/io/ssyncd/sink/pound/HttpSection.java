@@ -26,7 +26,9 @@ public final class HttpSection {
     Path socketDir = http.path("socket-dir", "/tmp");
     String pattern = http.string("config-pattern", "/etc/pound/%s.cfg");
     if (!pattern.contains("%s") || pattern.replace("%s", "").contains("%")) {
-      http.wrong("config-pattern", "is a path with one %s for the farm's name, not " + pattern);
+      http.wrong(
+          "config-pattern",
+          "must be a path with %s in place of the farm's name and no other %, not " + pattern);
     }
     Map<String, Path> configurations = new TreeMap<>();
     Map<String, PoundctlTool> tools = new TreeMap<>();
@@ -86,7 +88,7 @@ public final class HttpSection {
     String text = poundctl.required(key);
     Path path = poundctl.path(key, "/");
     if (!text.isEmpty() && !path.isAbsolute()) {
-      poundctl.wrong(key, "is an absolute path, not " + text);
+      poundctl.wrong(key, "must be an absolute path, not " + text);
     }
     return path;
   }

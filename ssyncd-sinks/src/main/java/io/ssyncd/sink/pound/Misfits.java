@@ -189,21 +189,22 @@ final class Misfits {
             ? WarningCatalogue.RENAMED_SERVICE
             : WarningCatalogue.SESSIONS_REFUSED;
     return code.with(
-        "%s: this host's Pound would refuse %d sessions: %s"
+        "%s: this host's Pound would refuse %d sessions, because %s."
             .formatted(scope, count, explain(reason)));
   }
 
   private static String explain(Reason reason) {
     String text =
         switch (reason) {
-          case RENAMED_SERVICE -> "their service has another name in its pound.cfg";
-          case AMBIGUOUS_SERVICE -> "its pound.cfg has several services of their name on one port";
-          case ADDRESS_CHANGED -> "their backend has another address in its pound.cfg";
-          case UNKNOWN_LISTENER -> "its pound.cfg lacks a listener that the leader has";
-          case UNKNOWN_SERVICE -> "its pound.cfg lacks a service that the leader has";
-          case UNKNOWN_BACKEND -> "its pound.cfg lacks a backend that the leader has";
-          case DISABLED_BACKEND -> "its pound.cfg disables their backend";
-          default -> "they do not fit its pound.cfg";
+          case RENAMED_SERVICE -> "their service has another name in this host's pound.cfg";
+          case AMBIGUOUS_SERVICE ->
+              "this host's pound.cfg has several services with their service's name on one port";
+          case ADDRESS_CHANGED -> "their backend has another address in this host's pound.cfg";
+          case UNKNOWN_LISTENER -> "this host's pound.cfg lacks a listener that the leader has";
+          case UNKNOWN_SERVICE -> "this host's pound.cfg lacks a service that the leader has";
+          case UNKNOWN_BACKEND -> "this host's pound.cfg lacks a backend that the leader has";
+          case DISABLED_BACKEND -> "this host's pound.cfg disables their backend";
+          default -> "they do not fit this host's pound.cfg";
         };
     return text + " (" + reason.word() + ")";
   }

@@ -162,7 +162,10 @@ public final class PoundEndpoint implements Endpoint {
     try {
       task.run();
     } catch (RuntimeException e) {
-      log.error("http {}: a timer failed", config.farm(), e);
+      log.error(
+          "Farm {}: unexpected error in a periodic task. The task will run again.",
+          config.farm(),
+          e);
     }
   }
 
@@ -267,8 +270,8 @@ public final class PoundEndpoint implements Endpoint {
     return List.of(
         Figure.counter(
             "sessions_untold",
-            "Reports from Pound of sessions that cannot be replicated, because their service is"
-                + " global or is missing from the configuration",
+            "Number of Pound session events that cannot be replicated, because their service is"
+                + " global or is missing from pound.cfg.",
             source.untold()));
   }
 

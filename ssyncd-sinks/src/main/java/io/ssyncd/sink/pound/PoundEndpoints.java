@@ -84,7 +84,7 @@ public final class PoundEndpoints implements EndpointFactory {
   @Override
   public Endpoint open(Feed feed) {
     if (feed.kind() != Kind.HTTP) {
-      throw new IllegalArgumentException("no Pound farm: " + feed);
+      throw new IllegalArgumentException("expected a Pound farm, but got " + feed);
     }
     return new PoundEndpoint(
         links.apply(feed.name()),

@@ -320,7 +320,7 @@ public final class PoundSink implements SessionSink {
       List<String> changed =
           order.dryRun() ? maintenance.get().planned(farm) : maintenance.get().bringAbout(farm);
       if (!changed.isEmpty()) {
-        String text = "as in the leader's Pound: " + String.join(", ", changed);
+        String text = "Changes to match the leader's Pound: " + String.join(", ", changed) + ".";
         log.info("{}: {}", feed, text);
         tally.note(text);
       }
@@ -349,12 +349,14 @@ public final class PoundSink implements SessionSink {
     }
     Duration pause = link.deafPause(pound);
     if (!pause.isZero()) {
-      throw deaf("; it is asked again in " + Math.max(1, pause.toSeconds()) + " s");
+      throw deaf("; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = heard(pound.dump(!order.dryRun()));
     if (order.routine() && !order.serving() && !telling) {
       throw new FencedException(
-          feed + ": nothing was written, for Pound told nothing since a write was broken off");
+          feed
+              + ": the write was skipped, because Pound's session events had not resumed after an"
+              + " interrupted write");
     }
     return now;
   }
@@ -373,8 +375,8 @@ public final class PoundSink implements SessionSink {
   private IOException deaf(String when) {
     return new IOException(
         feed
-            + ": Pound tells of no session (pound-deaf): nothing is known of what it holds; restart"
-            + " its worker"
+            + ": Pound sends no session events (pound-deaf), so its sessions are unknown; restart"
+            + " Pound's worker process"
             + when);
   }
 
@@ -382,11 +384,12 @@ public final class PoundSink implements SessionSink {
     tally.extra(count);
     if (count > 0) {
       tally.note(
-          count
-              + " sessions are there that the cluster does not know; "
+          "Pound has "
+              + count
+              + " sessions that are not in the replicated state. "
               + (link.config().adopt() == Adopt.NEWER
-                  ? "a node that begins to lead takes them into it"
-                  : "they stay out of it until their clients come again (http.adopt = never)"));
+                  ? "They are replicated if this member becomes leader."
+                  : "They are not replicated until their clients return (http.adopt = never)."));
     }
   }
 
@@ -406,7 +409,8 @@ public final class PoundSink implements SessionSink {
       after = heard(pound.dump(true));
     } catch (InterruptedException e) {
       int all = sessions.size();
-      String progress = feed + ": " + all + " of " + all + " sessions were sent, none read back,";
+      String progress =
+          feed + ": " + all + " of " + all + " sessions were sent, but none verified,";
       throw SessionWriter.calledOff(progress, e);
     }
     goBy(after);

@@ -44,7 +44,10 @@ final class PoundctlReadBack {
       failed = null;
       return listing;
     } catch (IOException e) {
-      String text = feed + ": " + e.getMessage() + "; read back by a dump alone";
+      String text =
+          feed
+              + ": poundctl failed, so the write was verified only with a session dump: "
+              + e.getMessage();
       failed = WarningCatalogue.POUNDCTL_FAILED.with(text);
       log.warn(text);
       tally.note(text);
@@ -56,9 +59,10 @@ final class PoundctlReadBack {
   void look() {
     Optional<String> objection = ProgramFile.objection(tool.program());
     if (objection.isPresent()) {
-      String text = feed + ": poundctl is not run: " + objection.get();
+      String text = feed + ": cannot run poundctl: " + objection.get();
       failed =
-          WarningCatalogue.POUNDCTL_FAILED.with(text + "; writes are read back by a dump alone");
+          WarningCatalogue.POUNDCTL_FAILED.with(
+              text + ". Writes to Pound are verified only with a session dump.");
     } else if (unfit) {
       failed = null;
     }

@@ -76,11 +76,11 @@ final class PromotionReadBack {
     if (count > 0) {
       String text =
           feed
-              + ": of "
+              + ": this member wrote "
               + written.size()
-              + " sessions that were written when this node took over "
+              + " sessions to Pound when it became leader, but "
               + count
-              + " were missing in its Pound a moment later, or at another backend";
+              + " of them were then missing or on another backend.";
       log.warn(text);
       missing = new Missing(WarningCatalogue.SINK_PARTIAL.with(text), System.nanoTime());
     }

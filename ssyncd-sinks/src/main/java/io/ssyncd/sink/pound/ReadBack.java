@@ -35,9 +35,12 @@ record ReadBack(
     if (!present) {
       missing(wanted, listed != null, tally);
     } else if (there != null && !asNew) {
-      tally.mismatched("read back otherwise: " + WritePlan.where(wanted));
+      tally.mismatched(
+          "Pound has a different version of the session after the write: "
+              + WritePlan.where(wanted));
     } else if (listed != null && listed != (there == null ? wanted : there).backend()) {
-      tally.mismatched("poundctl lists it at backend " + listed + ": " + WritePlan.where(wanted));
+      tally.mismatched(
+          "poundctl lists the session on backend " + listed + ": " + WritePlan.where(wanted));
     } else {
       tally.applied(1);
     }
@@ -50,7 +53,10 @@ record ReadBack(
       tally.refused(Reason.EXPIRED, () -> WritePlan.where(wanted));
     } else {
       tally.mismatched(
-          (byTool ? "poundctl does not list it: " : "not there: ") + WritePlan.where(wanted));
+          (byTool
+                  ? "poundctl does not list the session: "
+                  : "the session is missing from Pound after the write: ")
+              + WritePlan.where(wanted));
     }
   }
 

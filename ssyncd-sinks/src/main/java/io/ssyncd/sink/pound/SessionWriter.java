@@ -101,7 +101,8 @@ final class SessionWriter {
   }
 
   static InterruptedException calledOff(String progress, InterruptedException e) {
-    InterruptedException ended = new InterruptedException(progress + " when it was called off");
+    InterruptedException ended =
+        new InterruptedException(progress + " before the write was cancelled");
     ended.initCause(e);
     return ended;
   }

@@ -135,11 +135,11 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
             port ->
                 "port "
                     + port
-                    + ", a backend at "
+                    + ", backend "
                     + session.address().latin1()
                     + ", session "
                     + KeyName.of(Objects.requireNonNullElse(key, session.key()))
-                    + ": its client gets a new backend")
+                    + ": the client will get a new backend")
         .orElseGet(() -> where(session));
   }
 

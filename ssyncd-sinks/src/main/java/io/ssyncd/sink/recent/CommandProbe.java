@@ -62,7 +62,8 @@ final class CommandProbe {
     }
     Command tried = attempt(table, sample, rows, moment);
     found.put(build, tried);
-    log.info("the kernel's xt_recent was tried: {}", tried);
+    log.info(
+        "Probed the xt_recent module. Entries will be written with the {} command format.", tried);
     return tried;
   }
 
@@ -92,7 +93,10 @@ final class CommandProbe {
     } catch (NoSuchFileException | ClosedChannelException e) {
       throw e;
     } catch (IOException e) {
-      log.debug("the kernel refused a restore command: {}", e.toString());
+      log.debug(
+          "The xt_recent module refused a restore command, so it is treated as the stock module:"
+              + " {}",
+          e.toString());
       return Command.STOCK;
     }
     RecentRow row = tables.read(table.name()).get(sample.address());

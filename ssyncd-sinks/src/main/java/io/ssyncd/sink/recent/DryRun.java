@@ -23,23 +23,28 @@ final class DryRun {
             address ->
                 tally.planned(
                     "remove",
-                    () -> address + ": this node wrote it, and it does not belong here any more"));
+                    () -> address + ": this member wrote the entry, which is now obsolete"));
     plan.victims()
         .forEach(
-            address -> tally.planned("remove", () -> address + ": to make room for newer ones"));
+            address ->
+                tally.planned(
+                    "remove",
+                    () -> address + ": the table is full, and newer entries need the space"));
     plan.extras()
         .forEach(
-            address -> tally.planned("leave", () -> address + ": the cluster does not know it"));
+            address ->
+                tally.planned(
+                    "leave", () -> address + ": the entry is not in the replicated state"));
   }
 
   private static String there(PlannedEntry planned, @Nullable JiffiesMoment moment) {
     RecentRow row = planned.before();
     if (row == null) {
-      return "it is not there";
+      return "the entry is missing from the kernel table";
     }
     return moment == null
-        ? "its row is older"
-        : "its row is older by "
+        ? "the kernel's entry is older"
+        : "the kernel's entry is older by "
             + (planned.entry().lastSeenMs() - moment.toWallMs(row.lastSeen()))
             + " ms";
   }

@@ -59,7 +59,10 @@ final class EmptiedTables {
           if (!isEmptied(table)) {
             told.remove(table.name());
           } else if (told.add(table.name())) {
-            log.info("table {} was made anew, or emptied", table.name());
+            log.info(
+                "The xt_recent table {} was re-created or flushed. Its entries will be written"
+                    + " again.",
+                table.name());
             found.add(Scope.table(table.name()));
           }
         } finally {
@@ -77,7 +80,8 @@ final class EmptiedTables {
       return false; // It is gone, and empty when it comes back.
     } catch (IOException e) {
       // The next write meets this as well, and reports it.
-      log.debug("table {} cannot be looked at: {}", table.name(), e.toString());
+      log.debug(
+          "Cannot check whether the xt_recent table {} is empty: {}", table.name(), e.toString());
       return false;
     }
   }

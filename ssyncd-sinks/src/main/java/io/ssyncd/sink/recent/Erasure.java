@@ -77,7 +77,7 @@ final class Erasure {
     commands.write(ByteBuffer.wrap(new byte[] {'/', '\n'}));
     table.cleared();
     emptied.accept(table.name());
-    log.info("table {} was emptied of {} rows", table.name(), rows);
+    log.info("Cleared the xt_recent table {}: removed {} entries.", table.name(), rows);
     return rows;
   }
 
@@ -122,7 +122,7 @@ final class Erasure {
         gone++;
       }
     }
-    log.info("{} rows of table {} were purged", gone, table.name());
+    log.info("Purged {} entries from the xt_recent table {}.", gone, table.name());
     return gone;
   }
 
@@ -134,7 +134,7 @@ final class Erasure {
     try {
       return OptionalInt.of(onceOrAgain(table, step));
     } catch (NoSuchFileException e) {
-      log.info("table {} went away meanwhile, with its rows", name);
+      log.info("The xt_recent table {} disappeared before its entries could be removed.", name);
     } catch (ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
@@ -155,7 +155,10 @@ final class Erasure {
     } catch (NoSuchFileException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
-      log.info("table {} is looked up once more: {}", table.name(), e.toString());
+      log.info(
+          "Cannot remove entries from the xt_recent table {}. Retrying once: {}",
+          table.name(),
+          e.toString());
       return once(table, step);
     }
   }

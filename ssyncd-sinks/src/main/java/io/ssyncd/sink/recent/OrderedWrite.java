@@ -68,15 +68,20 @@ final class OrderedWrite {
     int count = order.table().records(scope).size();
     if (tables.isElsewhere(name)) {
       return new ScopeReport.Tally(scope)
-          .note("no rule names it; its " + count + " entries go where another kind of records does")
+          .note(
+              "No iptables rule names this table. Its "
+                  + count
+                  + " entries are written to an nftables map instead (nft.from-recent).")
           .report();
     }
     String why =
-        tables.selects(name) ? "no rule names table " + name : "recent.tables leaves out " + name;
+        tables.selects(name)
+            ? "no iptables rule names the table " + name
+            : "recent.tables does not include the table " + name;
     warnings.warn(
         WarningCatalogue.TABLE_MISSING.code(),
         name,
-        why + "; " + count + " entries are not written");
+        count + " xt_recent entries are not written, because " + why + ".");
     return new ScopeReport.Tally(scope)
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
@@ -107,7 +112,8 @@ final class OrderedWrite {
     } catch (NoSuchFileException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
-      log.warn("table {} is written once more: {}", table.name(), e.toString());
+      log.warn(
+          "Cannot write to the xt_recent table {}. Retrying once: {}", table.name(), e.toString());
       return write(table);
     }
   }
@@ -187,13 +193,23 @@ final class OrderedWrite {
         .unchanged(plan.unchanged())
         .removed(plan.removed() + plan.stale().size())
         .extra(plan.extras().size())
-        .refused(Reason.EXPIRED, plan.expired(), "entries older than the persistence of " + table)
-        .refused(Reason.TABLE_FULL, plan.full(), "ip_list_tot is " + room + "; the newest are in");
+        .refused(
+            Reason.EXPIRED,
+            plan.expired(),
+            "the entries are older than the persistence time (recent.policies) of the table "
+                + table)
+        .refused(
+            Reason.TABLE_FULL,
+            plan.full(),
+            "the table is limited to "
+                + room
+                + " entries (ip_list_tot); the newest entries were given priority");
   }
 
   private static ScopeReport logged(ScopeReport report, Command command) {
     log.info(
-        "{}: {} written ({}), {} unchanged, {} removed, {} refused, {} mismatched, {} extra",
+        "Write to {} finished: {} written ({} command format), {} unchanged, {} removed, {}"
+            + " refused, {} mismatched on read-back, {} only in the kernel.",
         report.scope(),
         report.applied(),
         command,
@@ -204,7 +220,7 @@ final class OrderedWrite {
         report.extra());
     if (!report.complete()) {
       log.warn(
-          "{} is not complete, for example: {}",
+          "Some entries could not be written to {}. Example: {}",
           report.scope(),
           Redaction.quote(report.examples().stream().findFirst().orElse("")));
     }

@@ -32,7 +32,7 @@ public final class RecentEndpoints implements EndpointFactory {
   @Override
   public RecentEndpoint open(Feed feed) {
     if (!feed.equals(Feed.RECENT)) {
-      throw new IllegalArgumentException("not the feed of kernel tables: " + feed);
+      throw new IllegalArgumentException("expected the xt_recent record source, but got " + feed);
     }
     return new RecentEndpoint(config);
   }
@@ -57,9 +57,10 @@ public final class RecentEndpoints implements EndpointFactory {
             why ->
                 List.of(
                     WarningCatalogue.CONNTRACK_FAILED.with(
-                        "recent.conntrack: "
+                        "recent.conntrack cannot be run: "
                             + why
-                            + ": new clients are seen when tables are polled")))
+                            + ". New clients are detected only by the periodic scan of the"
+                            + " xt_recent tables.")))
         .orElse(List.of());
   }
 

@@ -94,7 +94,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
         result =
             result.worse(
                 Readiness.notReady(
-                    "the table %s holds %d entries (ip_list_tot), but the cluster has more for it"
+                    "the table %s is limited to %d entries (ip_list_tot), which is too few for its replicated entries"
                         .formatted(name, room)));
       }
     }
@@ -114,7 +114,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
       return Readiness.READY; // Its clients go into an nftables map, which has its own check.
     }
     if (!tables.selects(name)) {
-      return Readiness.notReady("recent.tables leaves out the table " + name).asDeliberate();
+      return Readiness.notReady("recent.tables does not include the replicated table " + name)
+          .asDeliberate();
     }
     String reason = "the table " + name + " is missing, because no iptables rule names it";
     // Each backend has its own table, so the rules that remain may still serve the clients.

@@ -26,7 +26,7 @@ public final class RecentSection {
     try {
       tables = tables.withTables(recent.strings("tables", fallback.tables()));
     } catch (IllegalArgumentException e) {
-      recent.wrong("tables", "is a list of globs: " + e.getMessage());
+      recent.wrong("tables", "must be a list of glob patterns: " + e.getMessage());
     }
     Optional<String> scratch = recent.string("scratch-table");
     if (scratch.isPresent()) {
@@ -47,7 +47,9 @@ public final class RecentSection {
       default:
         Path tool = recent.path("conntrack", word);
         if (!tool.isAbsolute()) {
-          recent.wrong("conntrack", "is auto, off, or the tool's absolute path, not " + word);
+          recent.wrong(
+              "conntrack",
+              "must be auto, off, or the absolute path of the conntrack program, not " + word);
         }
         return Conntrack.by(tool);
     }
@@ -66,7 +68,7 @@ public final class RecentSection {
       try {
         policies.add(new TablePolicy(glob, seconds, hits));
       } catch (IllegalArgumentException e) {
-        named.wrong(glob, "is no glob of tables: " + e.getMessage());
+        named.wrong(glob, "is not a valid policy: " + e.getMessage());
       }
     }
     return policies;

@@ -119,7 +119,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {
-      String where = " at table " + name + ", after " + reports.size() + " of " + names.size();
+      String where =
+          " at table " + name + ", after " + reports.size() + " of " + names.size() + " tables";
       if (Thread.interrupted()) {
         throw new InterruptedException("the write was interrupted" + where);
       }
@@ -186,7 +187,10 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
       if (!causes.isOver(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
-        String why = "no folder of tables, xt_recent is not loaded: " + e.getFile();
+        String why =
+            "The xt_recent module is not loaded, so no entries can be written: "
+                + e.getFile()
+                + " does not exist.";
         warnings.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", why);
       }
       return new TreeSet<>();

@@ -131,7 +131,7 @@ final class Removals implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // The end; nothing more is scheduled then.
     } catch (RuntimeException e) {
-      log.error("removals from the kernel's tables failed with an unexpected error", e);
+      log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
     }
     long tookMs = (System.nanoTime() - began) / 1_000_000;
     again(Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, SHARE * tookMs)));
@@ -164,7 +164,11 @@ final class Removals implements AutoCloseable {
   }
 
   private Warning failed(KernelTable table, IOException why) {
-    String text = "entries of table " + table.name() + " cannot be taken out in time: " + why;
+    String text =
+        "Cannot remove expired entries from the xt_recent table "
+            + table.name()
+            + ", so they stay in effect for too long: "
+            + why;
     if (warning == null) {
       log.warn(text);
     }
@@ -205,7 +209,7 @@ final class Removals implements AutoCloseable {
       due.forEach(table::settled); // They went with their table.
     }
     if (removed > 0) {
-      log.info("{} entries of table {} were taken out, their time is over", removed, table.name());
+      log.info("Removed {} expired entries from the xt_recent table {}.", removed, table.name());
     }
   }
 

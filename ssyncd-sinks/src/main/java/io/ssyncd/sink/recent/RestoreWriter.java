@@ -78,7 +78,8 @@ final class RestoreWriter implements EntryWriter {
         }
         if (applied == line) {
           failed.accept(
-              chunk.get(line++), "the kernel took " + (end - begin) + " bytes of its line");
+              chunk.get(line++),
+              "the kernel accepted only " + (end - begin) + " bytes of the restore command");
         } else {
           line = applied;
         }

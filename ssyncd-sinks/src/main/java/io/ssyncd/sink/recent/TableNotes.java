@@ -22,7 +22,9 @@ final class TableNotes {
   }
 
   void noClock(IOException why) {
-    tally.note("only missing entries are written, and only as seen now: " + why.getMessage());
+    tally.note(
+        "Only missing entries are written, with the current time as their last-seen time: "
+            + why.getMessage());
   }
 
   /** Compares the entries with the module's limits; the text if they do not fit. */
@@ -33,20 +35,24 @@ final class TableNotes {
       int ring = Math.max(1, Integer.highestOneBit(stamps.getAsInt() * 2 - 1));
       long longer = entries.stream().filter(entry -> entry.stamps() > ring).count();
       if (longer > 0) {
-        tally.note(longer + " entries have more hits than ip_pkt_list_tot = " + stamps.getAsInt());
+        tally.note(
+            longer
+                + " entries have more hits than the kernel stores (ip_pkt_list_tot = "
+                + stamps.getAsInt()
+                + ").");
       }
     }
     if (entries.size() <= room) {
       return Optional.empty();
     }
     String text =
-        "the cluster holds "
+        "The replicated state has "
             + entries.size()
-            + " entries of table "
+            + " entries for the xt_recent table "
             + table
-            + ", ip_list_tot is "
+            + ", but ip_list_tot is "
             + room
-            + " here: raise it with a module parameter";
+            + " on this host. Raise this module parameter.";
     tally.note(text);
     return Optional.of(text);
   }
@@ -56,47 +62,63 @@ final class TableNotes {
     if (rows > 0 && policy.persistence().isPresent()) {
       tally.note(
           rows
-              + " entries that count as seen when they were written are taken out again "
+              + " entries were written with the current time as their last-seen time. ssyncd"
+              + " removes each of them "
               + policy.persistence().get().toSeconds()
-              + " s after their client was seen");
+              + " s after its client was really last seen.");
     }
   }
 
   /** What a stock kernel does not keep, and by which rules entries were chosen for it. */
   void keeps(WritePlan plan, WritePlan.Circumstances in) {
     if (plan.forgotten() > 0) {
-      tally.note(plan.forgotten() + " rows are removed: the cluster holds their entries no more");
+      tally.note(
+          plan.forgotten()
+              + " entries are removed from the kernel, because they are no longer in the replicated"
+              + " state.");
     }
     if (plan.takenOut() > 0) {
       tally.note(
-          plan.takenOut() + " entries were taken out of the table, and are leaving the cluster");
+          plan.takenOut()
+              + " entries were deleted from the kernel table. They are not restored, because their"
+              + " deletion is being replicated.");
     }
     if (in.command() == Command.LEGACY) {
       tally.note(
-          "an older restore command: of IPv6 entries presence alone is kept, of others at most "
+          "This xt_recent module has the legacy restore command. It restores at most "
               + LegacyWriter.MAX_STAMPS
-              + " hits");
+              + " hits per IPv4 entry, and only the address of an IPv6 entry.");
     }
     if (in.command() != Command.STOCK) {
       return;
     }
     tally.note(
         in.policy().hits() == TablePolicy.Hits.REPLAY
-            ? "a stock kernel keeps no ages and no ttl: all hits count as seen now"
-            : "a stock kernel keeps no ages, hits or ttl: each entry counts as seen now, once");
+            ? "The stock xt_recent module cannot restore ages or TTLs, so every hit gets the"
+                  + " current time."
+            : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry"
+                  + " gets one hit at the current time.");
     if (in.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
-      tally.note("no policy says how long entries count: those of any age are written");
+      tally.note(
+          "recent.policies sets no persistence time (seconds) for this table, so entries of any age"
+              + " are written.");
     }
     long elsewhere = plan.stale().size() - plan.overstayed() - plan.forgotten();
     if (elsewhere > 0) {
-      tally.note(elsewhere + " of our own rows are removed: a sibling saw the client later");
+      tally.note(
+          elsewhere
+              + " entries that ssyncd wrote are removed, because another backend's table saw their"
+              + " clients more recently.");
     }
     if (plan.overstayed() > 0) {
-      tally.note(plan.overstayed() + " of our own rows are removed: their time is over");
+      tally.note(
+          plan.overstayed() + " entries that ssyncd wrote are removed, because they have expired.");
     }
     if (plan.leftToSiblings() > 0) {
       tally.note(
-          plan.leftToSiblings() + " entries are left to sibling tables that saw the client later");
+          plan.leftToSiblings()
+              + " entries are not written, because another backend's table saw their clients more"
+              + " recently.");
     }
   }
 }

@@ -66,7 +66,7 @@ final class TableWrite {
       remember(e);
       throw e;
     } catch (NoSuchFileException e) {
-      String example = "table " + table.name() + " went away while it was written";
+      String example = "the table " + table.name() + " disappeared during the write";
       tally.refused(Reason.TABLE_MISSING, plan.writes().size(), example);
     }
   }
@@ -118,7 +118,8 @@ final class TableWrite {
   }
 
   private void check(WriteOrder.Fence fence) throws InterruptedException, FencedException {
-    String where = "after " + done + " of " + plan.writes().size() + " entries of " + table.name();
+    String where =
+        "after " + done + " of " + plan.writes().size() + " entries of table " + table.name();
     if (Thread.interrupted()) {
       throw new InterruptedException("the write was interrupted " + where);
     }
@@ -134,11 +135,12 @@ final class TableWrite {
       RecentRow row = rows.get(planned.address());
       ReadBack.Left left = row == null ? null : left(planned, row);
       if (refusal != null) {
-        tally.mismatched(planned.address() + ": the kernel refused it: " + refusal);
+        tally.mismatched(planned.address() + ": the kernel refused the entry: " + refusal);
       } else if (row == null) {
-        tally.mismatched(planned.address() + ": not in the table after it was written");
+        tally.mismatched(
+            planned.address() + ": the entry is missing from the table after the write");
       } else if (left == null || left.row() == null) {
-        tally.mismatched(planned.address() + ": read back as " + row);
+        tally.mismatched(planned.address() + ": after the write, the table has " + row);
       } else {
         tally.applied(1);
         if (left.stamps() > 0) {
@@ -148,7 +150,10 @@ final class TableWrite {
       }
     }
     if (in.command() != Command.STOCK && shortened > 0) {
-      tally.note(shortened + " entries have more hits than their table's rows hold: the newest");
+      tally.note(
+          shortened
+              + " entries have more hits than the kernel table can store. Only their newest hits"
+              + " were written.");
     }
   }
 

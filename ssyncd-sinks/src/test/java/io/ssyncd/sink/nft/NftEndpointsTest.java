@@ -53,7 +53,7 @@ class NftEndpointsTest {
     assertThat(kind.targetOf(marked)).isEqualTo(Fields.of("data", "0x200"));
 
     OpaqueRecord ofSet = record(FieldTypes.NONE, Bytes.EMPTY, now - 90_050);
-    assertThat(kind.valuesOf(ofSet).text("text")).isEqualTo("its time was over 30 s ago");
+    assertThat(kind.valuesOf(ofSet).text("text")).isEqualTo("expired 30 s ago");
     assertThat(kind.targetOf(ofSet)).isEqualTo(Fields.NONE);
   }
 }

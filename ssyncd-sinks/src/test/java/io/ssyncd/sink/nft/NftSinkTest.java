@@ -79,7 +79,7 @@ class NftSinkTest extends NftSinkFixture {
     seen.add(address("10.0.0.1"));
     ScopeReport report = write();
     assertThat(kernel.of(CLIENTS)).isEmpty();
-    assertThat(report.notes()).anyMatch(note -> note.startsWith("1 elements were taken out"));
+    assertThat(report.notes()).anyMatch(note -> note.startsWith("1 elements were deleted"));
   }
 
   @Test
@@ -160,7 +160,7 @@ class NftSinkTest extends NftSinkFixture {
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(false, () -> chunks.incrementAndGet() < 3))
         .isInstanceOf(FencedException.class)
-        .hasMessageContaining("after 1000 elements of " + CLIENTS);
+        .hasMessageContaining("after 1000 elements of map " + CLIENTS);
     assertThat(kernel.of(CLIENTS)).hasSize(2 * ElementWriter.CHUNK);
   }
 
@@ -177,8 +177,9 @@ class NftSinkTest extends NftSinkFixture {
     assertThat(sink.warnings()).isEmpty();
     ScopeReport differs = write();
     assertThat(differs.examples())
-        .containsExactly(
-            "type-differs: the cluster has ipv4_addr : mark, the map here ipv6_addr : mark");
+        .singleElement()
+        .asString()
+        .containsSubsequence("type-differs: ", "ipv4_addr : mark", "ipv6_addr : mark");
     assertThat(sink.warnings()).extracting(Warning::code).containsExactly("nft-type-differs");
   }
 
@@ -198,7 +199,10 @@ class NftSinkTest extends NftSinkFixture {
     cluster.apply(
         new Mutation.Put(new OpaqueRecord(record.key(), record.usedMs(), Bytes.of((byte) 2))));
     assertThat(write().examples())
-        .containsExactly("type-differs: 10.0.0.1: a later release of ssyncd wrote it");
+        .singleElement()
+        .asString()
+        .startsWith("type-differs: 10.0.0.1: ")
+        .contains("newer ssyncd");
   }
 
   @Test

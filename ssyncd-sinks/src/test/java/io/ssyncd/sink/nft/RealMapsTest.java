@@ -259,7 +259,7 @@ class RealMapsTest {
     MapShape map = map("served", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     hold(map, 1, 0x200, 0);
     hold(map, 2, 0x209, 0);
-    assertThat(write(map).notes()).anyMatch(note -> note.contains("is not there"));
+    assertThat(write(map).notes()).anyMatch(note -> note.contains("does not exist"));
     assertThat(there(map)).hasSize(2);
     host.run("nft", "add set inet shop backends { type mark; flags interval; }");
     assertThat(write(map).notes()).anyMatch(note -> note.contains("its keys are intervals"));

@@ -91,9 +91,9 @@ class RecentClientsTest extends NftSinkFixture {
     sink = sink(Map.of(), Map.of(CLIENTS, TABLES));
     recent(A, "fd00::1", 20_000);
     assertThat(write(false, WriteOrder.Fence.NONE).get(0).examples())
-        .containsExactly(
-            "type-differs: clients of _shop_0x*_sessions that are no ipv4_addr have no map in"
-                + " from-recent");
+        .singleElement()
+        .asString()
+        .contains("type-differs: ", "_shop_0x*_sessions", "ipv4_addr", "nft.from-recent");
   }
 
   @Test

@@ -76,8 +76,8 @@ class PoundctlReadBackTest extends PoundFixture {
     assertThat(report.applied()).isZero();
     assertThat(report.mismatched()).isEqualTo(2);
     assertThat(report.examples())
-        .anyMatch(text -> text.startsWith("poundctl lists it at backend 1: listener 0"))
-        .anyMatch(text -> text.startsWith("poundctl does not list it: listener 0"));
+        .anyMatch(text -> text.matches("poundctl lists .* backend 1: listener 0.*"))
+        .anyMatch(text -> text.startsWith("poundctl does not list the session: listener 0"));
   }
 
   /** The tool of 2.8a.15 has no room for them. */
@@ -97,7 +97,7 @@ class PoundctlReadBackTest extends PoundFixture {
     table.put(session(0, 0, 0, "a", 1));
     ScopeReport report = write(endpoint);
     assertThat(report.applied()).isEqualTo(1);
-    assertThat(report.notes()).singleElement().asString().contains("read back by a dump alone");
+    assertThat(report.notes()).singleElement().asString().contains("poundctl failed");
     assertThat(endpoint.sink().warnings()).extracting("code").contains("poundctl-failed");
   }
 

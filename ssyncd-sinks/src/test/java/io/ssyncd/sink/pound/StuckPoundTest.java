@@ -56,7 +56,7 @@ class StuckPoundTest extends PoundFixture {
     for (int i = 0; i < 20; i++) {
       assertThatThrownBy(() -> write(endpoint))
           .hasMessageContaining("pound-deaf")
-          .hasMessageContaining("asked again in");
+          .hasMessageContaining("checks again in");
     }
     assertThat(pound.requests).hasValue(2);
   }
@@ -128,7 +128,7 @@ class StuckPoundTest extends PoundFixture {
     within().until(() -> endpoint.link().status().events() > 100);
     assertThatThrownBy(() -> write(endpoint))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("does not answer");
+        .hasMessageContaining("does not respond");
     assertThat(endpoint.source().status().warnings()).extracting("code").contains("pound-stalled");
     pound.babbles = null;
     live(endpoint);

@@ -20,8 +20,7 @@ class UntakenWritesTest extends PoundFixture {
     table.put(session(0, 0, 1, "missing", 1));
     endpoint.sink().write(WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE));
     within().until(() -> !endpoint.sink().warnings().isEmpty());
-    assertThat(endpoint.sink().warnings().get(0).text())
-        .contains("of 2 sessions", " 2 were missing");
+    assertThat(endpoint.sink().warnings().get(0).text()).contains("wrote 2 sessions", " 2 of them");
     pound.dropsWrites = false;
     ScopeReport next = endpoint.sink().write(ROUTINE.apply(table)).get(0);
     assertThat(next.applied()).isEqualTo(2);

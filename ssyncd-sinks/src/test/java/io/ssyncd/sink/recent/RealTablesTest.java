@@ -107,7 +107,7 @@ class RealTablesTest extends RealTablesFixture {
         .satisfies(
             warning -> {
               assertThat(warning.code()).isEqualTo("jiffies-clock");
-              assertThat(warning.text()).contains("/proc/none").contains("no scratch table");
+              assertThat(warning.text()).contains("/proc/none").contains("recent.scratch-table");
             });
     assertThat(cluster.offered()).isEmpty();
   }
@@ -143,7 +143,7 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(report.applied()).isEqualTo(1);
     assertThat(rows(follower, "T")).hasSize(1).first().asString().startsWith("src=10.9.0.1 ttl: 0");
     assertThat(rows(follower, "T6")).hasSize(1).first().asString().startsWith("src=fd00:0009:");
-    assertThat(report.notes()).anyMatch(note -> note.contains("keeps no ages"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("cannot restore ages"));
 
     // Promoted: its own writes are no news, the ages stay in the cluster, and new hits are added.
     following.source().start(cluster);
@@ -187,7 +187,7 @@ class RealTablesTest extends RealTablesFixture {
     hold("T", FIRST, 1000);
     long ends = held("T", FIRST).lastSeenMs() + persistence.toMillis();
 
-    assertThat(write(limited, "T").notes()).anyMatch(note -> note.contains("taken out again 3 s"));
+    assertThat(write(limited, "T").notes()).anyMatch(note -> note.contains(" 3 s after"));
     follower.packets(FIRST, 1);
     await().until(() -> rows(follower, "T").size() == 1);
 
@@ -233,7 +233,7 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(rows(follower, "T")).hasSize(room);
     ScopeReport gone = write(following, "gone");
     assertThat(gone.reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
-    assertThat(gone.examples()).first().asString().contains("no rule names table gone");
+    assertThat(gone.examples()).first().asString().contains("table-missing", "table gone");
   }
 
   /** Since Linux 6.11 a rule may count so far. */

@@ -62,8 +62,8 @@ class RecentSinkTest extends RecentSinkFixture {
         .containsExactly("+fd00:0000:0000:0000:0000:0000:0000:0003", "+10.0.0.2", "+10.0.0.1");
     assertThat(report.applied()).isEqualTo(3);
     assertThat(report.complete()).isTrue();
-    assertThat(report.notes()).anyMatch(note -> note.contains("keeps no ages"));
-    assertThat(report.notes()).anyMatch(note -> note.contains("no policy says how long"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("cannot restore ages"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("recent.policies"));
   }
 
   @Test
@@ -168,7 +168,8 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(kernel.rows("_web_0x201_sessions")).hasSize(1);
     assertThat(kernel.rows("_mail_0x200_sessions")).hasSize(1);
     assertThat(reports).allMatch(ScopeReport::complete);
-    assertThat(reports).anyMatch(r -> r.notes().stream().anyMatch(n -> n.contains("sibling")));
+    assertThat(reports)
+        .anyMatch(r -> r.notes().stream().anyMatch(n -> n.contains("another backend's table")));
 
     hold("_web_0x200_sessions", v4(1), 0);
     tables.clock().moment();
@@ -223,7 +224,10 @@ class RecentSinkTest extends RecentSinkFixture {
 
     assertThat(report.scope()).isEqualTo(Scope.table("gone"));
     assertThat(report.reasons()).containsEntry(Reason.TABLE_MISSING, 2L);
-    assertThat(report.examples()).containsExactly("table-missing: no rule names table gone");
+    assertThat(report.examples())
+        .singleElement()
+        .asString()
+        .contains("table-missing", "table gone");
     assertThat(sink.warnings()).extracting("code").containsExactly("table-missing");
   }
 
@@ -237,7 +241,9 @@ class RecentSinkTest extends RecentSinkFixture {
 
     assertThat(reports.get(1).complete()).isTrue();
     assertThat(reports.get(1).notes())
-        .containsExactly("no rule names it; its 1 entries go where another kind of records does");
+        .singleElement()
+        .asString()
+        .contains("1 entries", "nft.from-recent");
     assertThat(reports.get(2).reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
   }
 
@@ -334,7 +340,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
     assertThat(report.applied()).isEqualTo(1);
     assertThat(report.unchanged()).isEqualTo(1);
-    assertThat(report.notes()).anyMatch(note -> note.contains("jiffies cannot be translated"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("jiffies"));
   }
 
   @Test

@@ -119,7 +119,7 @@ class RemovalsTest {
 
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.notes())
-        .anyMatch(note -> note.startsWith("2 entries") && note.contains("taken out again 600 s"));
+        .anyMatch(note -> note.startsWith("2 entries") && note.contains(" 600 s after"));
     assertThat(sink.removalsWaiting().depth()).isEqualTo(2);
     assertThat(rowsAt(4999)).containsExactlyInAnyOrder(A, B);
     assertThat(rowsAt(5000)).containsExactly(B);
@@ -240,7 +240,7 @@ class RemovalsTest {
     assertThat(kernel.rows("T")).containsOnlyKeys(B);
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.refused()).isZero();
-    assertThat(report.notes()).anyMatch(note -> note.contains("their time is over"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("have expired"));
   }
 
   @Test
@@ -249,7 +249,7 @@ class RemovalsTest {
     hold(A, 5000);
     ScopeReport report = write();
 
-    assertThat(report.notes()).noneMatch(note -> note.contains("taken out"));
+    assertThat(report.notes()).noneMatch(note -> note.contains("remove"));
     assertThat(rowsAt(50_000)).containsExactly(A);
   }
 }

@@ -71,6 +71,6 @@ class RestoreCommandTest extends RecentSinkFixture {
     assertThat(commands()).filteredOn(c -> c.startsWith("+")).hasSize(1);
     assertThat(commands()).contains("-10.0.0.2");
     assertThat(kernel.rows("T").get(v4(2)).stamps).hasSize(2);
-    assertThat(report.notes()).anyMatch(note -> note.contains("older restore command"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("legacy restore command"));
   }
 }

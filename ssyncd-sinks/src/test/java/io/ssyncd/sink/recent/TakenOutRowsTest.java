@@ -36,7 +36,7 @@ class TakenOutRowsTest extends RecentSinkFixture {
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.extra()).as("seen by packets here").isEqualTo(2);
     assertThat(report.unchanged()).isEqualTo(1);
-    assertThat(report.notes()).anyMatch(note -> note.contains("no more"));
+    assertThat(report.notes()).anyMatch(note -> note.contains("no longer in the replicated state"));
     assertThat(writeT().removed()).isZero();
   }
 
@@ -86,7 +86,7 @@ class TakenOutRowsTest extends RecentSinkFixture {
 
     assertThat(kernel.rows("T")).containsOnlyKeys(v4(2), v4(4));
     assertThat(report.complete()).isTrue();
-    assertThat(report.notes()).anyMatch(note -> note.startsWith("2 entries were taken out"));
+    assertThat(report.notes()).anyMatch(note -> note.startsWith("2 entries were deleted"));
 
     leaderTerm[0] = false;
     write(() -> true);

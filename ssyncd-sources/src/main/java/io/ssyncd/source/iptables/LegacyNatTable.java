@@ -106,7 +106,7 @@ final class LegacyNatTable {
 
   private static IOException failure() {
     Errno error = Errno.valueOf(LastError.getLastError(Runtime.getRuntime(LIBC)));
-    return new IOException("the nat table of iptables-legacy: " + error.description());
+    return new IOException("cannot read the nat table of iptables-legacy: " + error.description());
   }
 
   private static NatRules parse(ByteBuffer entries) {

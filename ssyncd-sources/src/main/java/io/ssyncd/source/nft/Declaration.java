@@ -102,30 +102,30 @@ record Declaration(
 
   private Optional<String> objection() {
     if (name.toString().getBytes(StandardCharsets.UTF_8).length > Scope.MAX_NAME_BYTES) {
-      return Optional.of("its name is longer than " + Scope.MAX_NAME_BYTES + " bytes");
+      return Optional.of("the map's name is longer than " + Scope.MAX_NAME_BYTES + " bytes");
     }
     if (!MapName.parse(name.toString()).equals(Optional.of(name))) {
-      return Optional.of("its table's name has a blank");
+      return Optional.of("the name of the map's table contains a space");
     }
     if ((flags & CONSTANT) != 0) {
-      return Optional.of("it is constant");
+      return Optional.of("the map is declared constant");
     }
     if ((flags & INTERVAL) != 0) {
-      return Optional.of("its keys are intervals");
+      return Optional.of("the map's keys are intervals");
     }
     if ((flags & OBJECTS) != 0) {
-      return Optional.of("its data are objects");
+      return Optional.of("the map's values are stateful objects");
     }
     if ((flags & VERDICTS) != 0) {
-      return Optional.of("its data are verdicts");
+      return Optional.of("the map's values are verdicts");
     }
     if (key.isEmpty() || data.isEmpty()) {
       return Optional.of(
-          "the type of its " + (key.isEmpty() ? "keys" : "data") + " is none that is kept");
+          "the type of the map's " + (key.isEmpty() ? "keys" : "values") + " is not supported");
     }
     if ((flags & TIMEOUT) == 0) {
-      return Optional.of("it has no timeout");
+      return Optional.of("the map is declared without a timeout");
     }
-    return limit.map(each -> "its elements have a " + each + " each");
+    return limit.map(each -> "each element of the map has its own " + each);
   }
 }

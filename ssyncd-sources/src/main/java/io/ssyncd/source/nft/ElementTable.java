@@ -59,7 +59,7 @@ final class ElementTable {
   int add(Bytes key, Bytes data) {
     if (key.length() != keyBytes) {
       throw new IllegalArgumentException(
-          "a key of " + key.length() + " bytes in a map of " + keyBytes);
+          "the key has " + key.length() + " bytes, but the map's keys have " + keyBytes + " bytes");
     }
     if (size == ends.length) {
       resize(size + size / 2);
@@ -101,7 +101,11 @@ final class ElementTable {
   void data(int index, Bytes data) {
     if (data.length() != stride - keyBytes) {
       throw new IllegalArgumentException(
-          "data of " + data.length() + " bytes in a map of " + (stride - keyBytes));
+          "the value has "
+              + data.length()
+              + " bytes, but the map's values have "
+              + (stride - keyBytes)
+              + " bytes");
     }
     write(index * stride + keyBytes, data);
   }

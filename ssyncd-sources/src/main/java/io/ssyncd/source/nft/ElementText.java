@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.node.warning.Redaction;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.time.Duration;
@@ -117,6 +118,9 @@ final class ElementText {
     return types
         .bytes(fields)
         .map(types::swapMarks)
-        .orElseThrow(() -> new IOException("nft wrote no " + types + ": " + fields));
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "nft printed an element that is not of type " + types + ": " + Redaction.quote(fields.toString())));
   }
 }

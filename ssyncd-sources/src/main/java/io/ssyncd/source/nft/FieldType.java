@@ -67,7 +67,8 @@ public enum FieldType {
       boolean mapped = address.getAddress().length < value.length;
       return (mapped ? MAPPED : "") + address.getHostAddress();
     } catch (UnknownHostException e) {
-      throw new IllegalStateException(value.length + " bytes are no address", e);
+      throw new IllegalStateException(
+          "an IP address must have 4 or 16 bytes, not " + value.length, e);
     }
   }
 

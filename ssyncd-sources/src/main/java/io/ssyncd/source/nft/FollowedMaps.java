@@ -122,7 +122,9 @@ final class FollowedMaps {
     for (String name : Set.copyOf(present.keySet())) {
       if (!followed.containsKey(name)) {
         present.remove(name);
-        log.warn("map {} is gone; its elements stay in the cluster", name);
+        log.warn(
+            "The nftables map {} has disappeared. Its elements stay in the replicated state.",
+            name);
       }
     }
     followed.values().forEach(this::follow);
@@ -143,11 +145,11 @@ final class FollowedMaps {
     int held = reporter.table().counts().getOrDefault(new Scope(Kind.NFT, map.name()), 0);
     if ((!first || anew.test(map)) && held > 0) {
       String text =
-          "map "
+          "The nftables map "
               + map.name()
-              + " was made anew; the cluster's "
+              + " was re-created. Restoring its "
               + held
-              + " elements of it are written back";
+              + " replicated elements.";
       log.warn(text);
       boolean unused = health.warn(WarningCatalogue.TABLE_EMPTIED.code(), map.name(), text);
       emptied = true;
@@ -165,7 +167,11 @@ final class FollowedMaps {
     health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
     for (String glob : config.maps().unfit(there)) {
       health.warn(
-          WarningCatalogue.NFT_MAP_MISSING.code(), glob, "nft.maps: there is no map " + glob);
+          WarningCatalogue.NFT_MAP_MISSING.code(),
+          glob,
+          "No nftables map on this host matches \""
+              + glob
+              + "\" in nft.maps. Load the farm's rules, or correct the name.");
     }
     config
         .backends()
@@ -175,9 +181,10 @@ final class FollowedMaps {
                 health.warn(
                     WarningCatalogue.NFT_MAP_MISSING.code(),
                     set,
-                    "nft.backends: there is no set "
+                    "The set "
                         + set
-                        + ", so clients are written whatever their backend");
+                        + ", named in nft.backends, does not exist. Elements are written without"
+                        + " checking that their backend exists.");
               }
             });
     reporter
@@ -190,7 +197,11 @@ final class FollowedMaps {
                 health.warn(
                     WarningCatalogue.NFT_MAP_MISSING.code(),
                     name,
-                    "there is no map " + name + "; its " + count + " elements stay in the cluster");
+                    "The nftables map "
+                        + name
+                        + " does not exist on this host. Its "
+                        + count
+                        + " elements stay in the replicated state. Load the farm's rules.");
               }
             });
   }

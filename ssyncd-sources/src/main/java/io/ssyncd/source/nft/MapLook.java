@@ -80,7 +80,8 @@ final class MapLook {
 
   private void take(Element element) {
     if (stopped.getAsBoolean()) {
-      throw new CancellationException("the source was stopped");
+      throw new CancellationException(
+          "the scan of the nftables map was cancelled because ingest stopped");
     }
     changed |= map.take(element, behindMs);
   }

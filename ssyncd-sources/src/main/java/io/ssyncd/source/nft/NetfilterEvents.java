@@ -86,7 +86,7 @@ public final class NetfilterEvents implements Closeable {
     socket.join(RULES, WAITING_BYTES);
     socket.join(NEW_FLOWS, WAITING_BYTES);
     if (error[0] != 0) {
-      listener.unavailable("conntrack tells of no flows: " + Netlink.text(error[0]));
+      listener.unavailable("conntrack events are unavailable: " + Netlink.text(error[0]));
     }
   }
 

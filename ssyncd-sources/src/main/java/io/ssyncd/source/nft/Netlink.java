@@ -218,7 +218,11 @@ final class Netlink implements Closeable {
     calledMs = System.currentTimeMillis();
     long length = read(0);
     if (length < 0 && error() == Errno.EAGAIN.intValue()) {
-      throw new IOException(what + ": no answer in " + PATIENCE.toSeconds() + " s");
+      throw new IOException(
+          what
+              + ": the kernel did not respond to a netlink request within "
+              + PATIENCE.toSeconds()
+              + " s");
     }
     return in.limit(check("recv", length));
   }
@@ -276,7 +280,7 @@ final class Netlink implements Closeable {
 
   private static int check(String call, long result) throws IOException {
     if (result < 0) {
-      throw new IOException("netlink: " + call + ": " + text(error()));
+      throw new IOException("the netlink call " + call + " failed: " + text(error()));
     }
     return (int) result;
   }

@@ -137,7 +137,7 @@ final class NetlinkMaps implements NftMaps {
       }
       before = tables;
     }
-    throw new IOException(what + ": the rules changed each time they were looked at");
+    throw new IOException(what + ": the ruleset changed during every attempt to read it");
   }
 
   @Override
@@ -302,7 +302,7 @@ final class NetlinkMaps implements NftMaps {
 
   private static void check(String what, int error) throws IOException {
     if (error == Errno.EPERM.intValue()) {
-      throw new IOException(what + ": the right CAP_NET_ADMIN is missing");
+      throw new IOException(what + ": ssyncd lacks the capability CAP_NET_ADMIN");
     }
     if (error != 0) {
       throw new IOException(what + ": " + Netlink.text(error));

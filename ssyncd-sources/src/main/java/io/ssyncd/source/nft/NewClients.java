@@ -81,7 +81,9 @@ final class NewClients implements NetfilterEvents.Listener, Closeable {
         boolean unused = map.take(element, behindMs);
       }
     } catch (IOException e) {
-      log.debug("a new client is left to the next look: {}", e.toString());
+      log.debug(
+          "Cannot look up a new client's element; the next scan of the map will find it: {}",
+          e.toString());
       letGo();
       look.run();
     }
@@ -111,7 +113,7 @@ final class NewClients implements NetfilterEvents.Listener, Closeable {
 
   @Override
   public void unavailable(String why) {
-    log.info("new clients are seen when maps are looked at: {}", why);
+    log.info("New clients are detected only by the periodic scan of the nftables maps: {}", why);
   }
 
   private void letGo() {

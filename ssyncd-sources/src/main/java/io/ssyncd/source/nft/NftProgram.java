@@ -70,7 +70,7 @@ final class NftProgram {
   private List<String> run(List<String> words, String input, Lines output) throws IOException {
     String objection = ProgramFile.objection(program).orElse(null);
     if (objection != null) {
-      throw new IOException("nft is not run: " + objection);
+      throw new IOException("cannot run nft: " + objection);
     }
     List<String> line = new ArrayList<>(enter);
     line.add(program.toString());
@@ -94,12 +94,15 @@ final class NftProgram {
       int exit = process.waitFor();
       ended = !late.get();
       if (!ended) {
-        throw new IOException(program + " did not end within " + PATIENCE.toSeconds() + " s");
+        throw new IOException(
+            program + " did not exit within " + PATIENCE.toSeconds() + " s and was killed");
       }
-      return exit == 0 || !complaints.isEmpty() ? complaints : List.of("it ended with " + exit);
+      return exit == 0 || !complaints.isEmpty()
+          ? complaints
+          : List.of("nft exited with code " + exit);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while " + program + " ran");
+      throw new InterruptedIOException("interrupted while waiting for " + program + " to exit");
     } finally {
       limit.cancel(false);
       if (!ended) {

@@ -110,8 +110,8 @@ final class NftSession implements Runnable {
 
   @Override
   public void run() {
-    String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
-    log.info("{} from maps {}", activity, config.maps());
+    String activity = reporter.isStandby() ? "in standby mode" : "for changes to replicate";
+    log.info("Started scanning the nftables maps {} {}.", config.maps(), activity);
     health.clear(WarningCatalogue.TABLE_EMPTIED.code());
     health.clear("deletions");
     NetfilterEvents events = config.conntrack() ? new NetfilterEvents(newClients) : null;
@@ -123,7 +123,7 @@ final class NftSession implements Runnable {
         guardedRound();
       }
     } catch (InterruptedException e) {
-      log.warn("the source of nftables maps was interrupted, and ends");
+      log.warn("The thread that scans the nftables maps was interrupted and exits.");
       Thread.currentThread().interrupt();
     } finally {
       if (events != null) {
@@ -132,7 +132,7 @@ final class NftSession implements Runnable {
       newClients.close();
       letGo();
     }
-    log.info("no longer {} from maps {}", activity, config.maps());
+    log.info("Stopped scanning the nftables maps {} {}.", config.maps(), activity);
   }
 
   private long pause(long now) {
@@ -161,7 +161,7 @@ final class NftSession implements Runnable {
       health.connected(true);
       health.clear(UNAVAILABLE, "");
     } catch (CancellationException e) {
-      log.debug("a look ended early: {}", e.getMessage());
+      log.debug("A scan of the nftables maps stopped early: {}", e.getMessage());
     } catch (IOException e) {
       failed(String.valueOf(e.getMessage()), null);
     } catch (RuntimeException e) {
@@ -173,7 +173,7 @@ final class NftSession implements Runnable {
     failed = true;
     health.connected(false);
     letGo();
-    String text = "nftables maps cannot be read: " + why;
+    String text = "Cannot read the nftables maps, so their changes are not replicated: " + why;
     if (health.warn(UNAVAILABLE, "", text)) {
       log.warn(text, bug);
     }
@@ -249,8 +249,11 @@ final class NftSession implements Runnable {
       if (health.warn(
           WarningCatalogue.TABLE_UNREADABLE.code(),
           name,
-          "map " + name + " cannot be read: " + e)) {
-        log.warn("map {} cannot be read: {}", name, e.toString());
+          "Cannot read the nftables map " + name + ", so its changes are not replicated: " + e)) {
+        log.warn(
+            "Cannot read the nftables map {}, so its changes are not replicated: {}",
+            name,
+            e.toString());
       }
     }
   }
@@ -264,11 +267,11 @@ final class NftSession implements Runnable {
     MapShape shape = map.shape();
     if (shape.size() > 0 && map.size() * 10L >= shape.size() * 9L) {
       String text =
-          "map "
+          "The nftables map "
               + shape.name()
-              + " takes "
+              + " is at least 90 % full (size "
               + shape.size()
-              + " elements, and has nearly as many: declare it with a larger size";
+              + "). A full map cannot store new clients. Declare the map with a larger size.";
       if (health.warn(WarningCatalogue.NFT_MAP_FULL.code(), shape.name(), text)) {
         log.warn(text);
       }
@@ -284,7 +287,10 @@ final class NftSession implements Runnable {
       maps = now;
       if (now instanceof ProgramMaps) {
         String why = HostMaps.withoutNetlink().orElse("");
-        String text = "the nft program reads nftables maps, at ten times the cost: " + why;
+        String text =
+            "Netlink is unavailable, so ssyncd reads the nftables maps with the nft program, which"
+                + " uses about ten times as much CPU: "
+                + why;
         if (health.warn(UNAVAILABLE, "netlink", text)) {
           log.warn(text);
         }

@@ -176,15 +176,19 @@ public final class NftSource implements SessionSource {
     NftSession current = session;
     PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.pace();
     return List.of(
-        Figure.counter("nft_new_flows", "How many new flows conntrack told of.", newFlows.get()),
-        Figure.counter("nft_looks", "How often a map was read to collect from it.", health.looks()),
+        Figure.counter(
+            "nft_new_flows", "Number of new flows that conntrack reported.", newFlows.get()),
+        Figure.counter(
+            "nft_looks",
+            "Number of scans of nftables maps for changes to replicate.",
+            health.looks()),
         Figure.gauge(
             "nft_look_seconds",
-            "Processor time that reading the dearest map takes.",
+            "CPU time for one scan of the most expensive nftables map.",
             pace.costNanos() / 1e9),
         Figure.gauge(
             "nft_pause_seconds",
-            "From one reading of the dearest map to the next.",
+            "Interval between two scans of the most expensive nftables map.",
             pace.pauseNanos() / 1e9));
   }
 }

@@ -115,7 +115,8 @@ final class ProgramMaps implements NftMaps {
         // One has expired meanwhile.
       }
     }
-    throw new IOException(map.name() + ": elements expire faster than nft can show them");
+    throw new IOException(
+        map.name() + ": elements expire faster than the nft program can list them");
   }
 
   private void print(MapShape map, String command, Consumer<Element> each) throws IOException {

@@ -38,10 +38,10 @@ final class Reach {
 
   private void look() {
     try (NftMaps maps = opener.open()) {
-      log.debug("{} nftables maps are in reach", maps.all().size());
+      log.debug("nftables is readable and has {} maps.", maps.all().size());
       there = true;
     } catch (IOException e) {
-      log.debug("nftables maps are not in reach: {}", e.toString());
+      log.debug("Cannot read the nftables maps: {}", e.toString());
       there = false;
     } finally {
       dueAt = System.nanoTime() + KEPT_NANOS;

@@ -65,7 +65,7 @@ final class HeldRemovals {
 
   /** See {@link #hold}; of one that waits. */
   long knownMs(SessionKey key) {
-    return Objects.requireNonNull(due.get(key), "it waits").knownMs();
+    return Objects.requireNonNull(due.get(key), "no deletion is pending for this key").knownMs();
   }
 
   /** It was made, or is void. */

@@ -17,23 +17,25 @@ final class ImportNotes {
     ImportReport.Counts recent = report.counts().get(Kind.RECENT);
     if (recent != null && recent.added() > 0) {
       notes.add(
-          "ages of recent entries are taken at "
+          "The ages of xt_recent entries assume "
               + time.jiffiesPerSecond()
-              + " jiffies a second (--hz) and "
+              + " jiffies per second (--hz) and "
               + (time.anchored()
-                  ? "are up to 2 s too small"
-                  : "are too small by the age of the old master's newest entry:"
-                      + " no client came while we listened"));
+                  ? "may be up to 2 s too low."
+                  : "are too low by the age of the legacy master's newest entry, because no client"
+                        + " arrived during the import."));
     }
     time.measured()
         .ifPresent(
             hz -> {
               if (hz != time.jiffiesPerSecond()) {
                 notes.add(
-                    "the old master's jiffies run at "
+                    "The legacy master's kernel counts "
                         + hz
-                        + " a second, so all ages are wrong: import again with --hz "
-                        + hz);
+                        + " jiffies per second, so all imported ages are wrong. Import again with"
+                        + " --hz "
+                        + hz
+                        + ".");
               }
             });
     time.sessionLagMs()
@@ -41,28 +43,32 @@ final class ImportNotes {
             lag -> {
               if (lag > CLOCK_MS || lag < -1000) {
                 notes.add(
-                    "the old master's clock is "
+                    "The legacy master's clock is "
                         + Math.abs(lag) / 1000
                         + " s "
                         + (lag < 0 ? "ahead of" : "behind")
-                        + " this host's: sessions look "
+                        + " this host's clock, so imported sessions appear that much "
                         + (lag < 0 ? "younger" : "older")
-                        + " by that; set the clocks");
+                        + ". Synchronise the clocks.");
               }
             });
     if (report.dumpEnded() == DumpEnd.How.NOT_YET) {
-      notes.add("the old master is not known to have told of all that it holds");
+      notes.add(
+          "The import may be incomplete, because the end of the legacy master's initial dump was"
+              + " not detected.");
     }
     if (report.absent() > 0) {
       notes.add(
-          report.absent()
-              + " records were not named any more after the connection came back; they stay until"
-              + " their own time is over");
+          "The legacy master did not send "
+              + report.absent()
+              + " imported records again after the reconnection. These records stay in the cluster"
+              + " until they expire.");
     }
     if (report.tableFull() > 0) {
       notes.add(
           report.tableFull()
-              + " records were not kept: http.max-sessions or recent.max-entries is reached");
+              + " records were dropped because the cluster reached http.max-sessions or"
+              + " recent.max-entries.");
     }
     return notes;
   }

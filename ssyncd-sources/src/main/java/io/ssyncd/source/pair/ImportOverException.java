@@ -6,7 +6,7 @@ public final class ImportOverException extends Exception {
 
   ImportOverException() {
     super(
-        "this node does not lead any more, or is being stopped: import again on the leader; the old"
-            + " master tells of everything anew");
+        "the import stopped because this member is no longer the leader or is shutting down; run"
+            + " the import again on the leader");
   }
 }

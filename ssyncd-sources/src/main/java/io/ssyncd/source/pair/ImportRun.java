@@ -166,7 +166,13 @@ public final class ImportRun {
         taking.disconnected();
         if (until.end() == End.DUMP && absence.isLonger(PATIENCE, System.nanoTime())) {
           throw new MasterAbsentException(
-              name + " was not there for " + PATIENCE.toSeconds() + " s: " + lastError, e);
+              "the legacy master "
+                  + name
+                  + " was unreachable for "
+                  + PATIENCE.toSeconds()
+                  + " s: "
+                  + lastError,
+              e);
         }
         // One that sends garbage as soon as it is connected is not asked again at once.
         pause = absence.lasted() ? FIRST_PAUSE : pause;
@@ -224,7 +230,7 @@ public final class ImportRun {
               ? new InetSocketAddress(master.getHostString(), master.getPort())
               : master;
       if (now.isUnresolved()) {
-        throw new SocketException("nobody knows the host " + master.getHostString());
+        throw new SocketException("cannot resolve the host name " + master.getHostString());
       }
       socket.connect(now, (int) CONNECT.toMillis());
       socket.setSoTimeout(TICK_MS);
@@ -238,7 +244,7 @@ public final class ImportRun {
     absence.connected(System.nanoTime());
     taking.connected();
     dump.asked(System.nanoTime());
-    log.info("import: connected to the old master {}", name);
+    log.info("Import: connected to the legacy master {}.", name);
     return socket;
   }
 
@@ -250,7 +256,11 @@ public final class ImportRun {
       try {
         decoder.feed(read, this::take);
       } catch (MalformedFrameException e) {
-        log.warn("import: {} sent what no old master does: {}", name, e.getMessage());
+        log.warn(
+            "Import: {} sent data that violates the legacy protocol, so the connection is closed:"
+                + " {}",
+            name,
+            e.getMessage());
         throw new MasterLostException(String.valueOf(e.getMessage()), e);
       }
       tick(progress);
@@ -263,7 +273,7 @@ public final class ImportRun {
       InputStream in = socket.getInputStream();
       int count = in.read(chunk);
       if (count < 0) {
-        throw new MasterLostException("it closed the connection", null);
+        throw new MasterLostException("the legacy master closed the connection", null);
       }
       return ByteBuffer.wrap(chunk, 0, count);
     } catch (SocketTimeoutException nothing) {
@@ -278,7 +288,10 @@ public final class ImportRun {
     boolean live = dump.how() != DumpEnd.How.NOT_YET;
     dump.frame(frame, now);
     if (frame instanceof PairFrame.Refused refused && refusals++ < NAMED_REFUSALS) {
-      log.warn("import: frame at byte {} is refused: {}", refused.offset(), refused.reason());
+      log.warn(
+          "Import: skipped an invalid frame at byte {} of the legacy master's stream ({}).",
+          refused.offset(),
+          refused.reason());
     }
     try {
       taking.take(frame, live);

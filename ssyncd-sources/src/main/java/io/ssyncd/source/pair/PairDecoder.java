@@ -82,11 +82,11 @@ public final class PairDecoder {
   /** The head is here. */
   private void head(Consumer<PairFrame> out) throws MalformedFrameException {
     if ((frame[0] & 0xff) != PairFormat.MAGIC_0 || (frame[1] & 0xff) != PairFormat.MAGIC_1) {
-      throw end("does not begin with ef ab");
+      throw end("does not begin with the magic bytes ef ab");
     }
     int type = frame[2] & 0xff;
     if (type == 0 || type > PairFormat.LAST_TYPE) {
-      throw end("is of type " + type);
+      throw end("has the unknown type " + type);
     }
     int said = frame[3] & 0xff | (frame[4] & 0xff) << 8;
     boolean bare =
@@ -94,7 +94,7 @@ public final class PairDecoder {
             || type == PairFormat.TYPE_DISCONNECT
             || type == PairFormat.TYPE_SYNC_REQUEST;
     if (said < HEAD_BYTES && !(bare && said == 0)) {
-      throw end("has the length " + said);
+      throw end("has the invalid length " + said);
     }
     length = Math.max(HEAD_BYTES, said);
     if (length == HEAD_BYTES) {

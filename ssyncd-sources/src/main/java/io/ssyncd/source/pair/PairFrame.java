@@ -77,7 +77,7 @@ public sealed interface PairFrame {
 
     @Override
     public String toString() {
-      return key + " ttl " + ttl + " with " + jiffies.length + " stamps";
+      return key + " ttl " + ttl + " with " + jiffies.length + " timestamps";
     }
   }
 

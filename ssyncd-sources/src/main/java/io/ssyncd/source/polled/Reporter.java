@@ -74,7 +74,9 @@ public final class Reporter {
       health.warn(
           "deletions",
           "",
-          "more than " + MAX_DELETIONS + " deletions wait for the cluster; some may be lost");
+          "More than "
+              + MAX_DELETIONS
+              + " deletions are waiting to be replicated. Further deletions may be lost.");
     } else {
       deletions.add(key);
     }
@@ -130,7 +132,8 @@ public final class Reporter {
     if (!intake.offer(mutation) && !dropped) {
       dropped = true;
       log.info(
-          "changes of {} records were dropped: the log is slower than the kernel",
+          "The ingest queue is full, so changes of {} records were dropped. A full resync will"
+              + " follow when the queue drains.",
           mutation.scope().kind().word());
     }
     return true;

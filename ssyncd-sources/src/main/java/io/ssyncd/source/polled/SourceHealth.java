@@ -85,7 +85,12 @@ public final class SourceHealth {
       return;
     }
     long ms = nanos / 1_000_000;
-    String text = "table " + table + " is so long that it is read only every " + ms + " ms";
+    String text =
+        "The table or map "
+            + table
+            + " is so large that ssyncd scans it only every "
+            + ms
+            + " ms. Its changes may be replicated that much later.";
     boolean unused = warn(WarningCatalogue.TABLE_SLOW.code(), table, text);
   }
 
@@ -124,7 +129,11 @@ public final class SourceHealth {
           bySubject.values().stream().limit(NAMED).forEach(t -> now.add(new Warning(code, t)));
           if (bySubject.size() > NAMED) {
             now.add(
-                new Warning(code, "the same of " + (bySubject.size() - NAMED) + " more tables"));
+                new Warning(
+                    code,
+                    "The same warning applies to "
+                        + (bySubject.size() - NAMED)
+                        + " more tables or maps."));
           }
         });
     return now;

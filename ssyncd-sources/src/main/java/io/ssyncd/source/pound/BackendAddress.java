@@ -66,7 +66,7 @@ final class BackendAddress {
     try {
       return Optional.of(InetAddress.getByAddress(bytes));
     } catch (UnknownHostException e) {
-      throw new AssertionError("four bytes are an address", e);
+      throw new AssertionError("four bytes are always a valid IPv4 address", e);
     }
   }
 

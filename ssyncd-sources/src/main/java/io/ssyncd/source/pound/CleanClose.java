@@ -64,7 +64,10 @@ final class CleanClose {
       }
       part(first);
     } catch (IOException e) {
-      log.info("http {}: not closed cleanly: {}", config.farm(), e.getMessage());
+      log.info(
+          "Farm {}: the connection to Pound was not closed cleanly: {}",
+          config.farm(),
+          e.getMessage());
     }
   }
 
@@ -104,7 +107,9 @@ final class CleanClose {
         return;
       }
     }
-    log.info("http {}: Pound did not close its end in time", config.farm());
+    log.info(
+        "Farm {}: Pound did not close its end of the session socket before the timeout.",
+        config.farm());
   }
 
   /** Reads what there is and throws it away: how many bytes, or -1 at the end. */

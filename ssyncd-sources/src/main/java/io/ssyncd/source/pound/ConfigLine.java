@@ -49,7 +49,7 @@ record ConfigLine(Path file, int number, String directive, String rest) {
   /** Checks that nothing follows. */
   void requireAlone() throws FarmConfigException {
     if (!value().isEmpty()) {
-      throw wrong(directive + " takes nothing behind it");
+      throw wrong(directive + " takes no argument");
     }
   }
 
@@ -57,7 +57,7 @@ record ConfigLine(Path file, int number, String directive, String rest) {
   String word() throws FarmConfigException {
     String word = value();
     if (word.isEmpty() || word.indexOf(' ') >= 0 || word.indexOf('\t') >= 0) {
-      throw wrong(directive + " takes one word");
+      throw wrong(directive + " must be followed by exactly one word");
     }
     return word;
   }
@@ -66,7 +66,7 @@ record ConfigLine(Path file, int number, String directive, String rest) {
   String quoted() throws FarmConfigException {
     String text = value();
     if (text.length() < 3 || !text.startsWith("\"") || !text.endsWith("\"")) {
-      throw wrong(directive + " takes a text in double quotes");
+      throw wrong(directive + " must be followed by a string in double quotes");
     }
     return text.substring(1, text.length() - 1);
   }
@@ -80,9 +80,9 @@ record ConfigLine(Path file, int number, String directive, String rest) {
         return number;
       }
     } catch (NumberFormatException e) {
-      throw wrong(directive + " takes a number");
+      throw wrong(directive + " must be followed by a number");
     }
-    throw wrong(directive + " is " + least + " to " + most);
+    throw wrong(directive + " must be between " + least + " and " + most);
   }
 
   /** A 0 or a 1. */

@@ -124,10 +124,11 @@ final class ConfigLines {
     String text = new String(file.content, from, to - from, StandardCharsets.ISO_8859_1);
     String place = file.path + ":" + file.line;
     if (text.length() > MAX_LINE_BYTES) {
-      throw new FarmConfigException(place + ": has more than " + MAX_LINE_BYTES + " bytes");
+      throw new FarmConfigException(
+          place + ": the line is longer than " + MAX_LINE_BYTES + " bytes");
     }
     if (text.indexOf('\0') >= 0) {
-      throw new FarmConfigException(place + ": has a NUL byte");
+      throw new FarmConfigException(place + ": the line contains a NUL byte");
     }
     int cut = text.indexOf('\r');
     return ConfigLine.of(file.path, file.line, cut < 0 ? text : text.substring(0, cut));
@@ -137,17 +138,18 @@ final class ConfigLines {
     try {
       return main.resolveSibling(ConfigLine.utf8(line.quoted()));
     } catch (InvalidPathException e) {
-      throw line.wrong(line.directive() + " takes a path: " + e.getReason());
+      throw line.wrong(line.directive() + " must be followed by a valid path: " + e.getReason());
     }
   }
 
   private void open(Path file, String from) throws FarmConfigException {
     if (opened == MAX_FILES || files.size() >= MAX_DEPTH) {
-      throw new FarmConfigException(from + ": includes too much, or itself");
+      throw new FarmConfigException(
+          from + ": too many files are included, or a file includes itself");
     }
     opened++;
     if (Files.exists(file) && !Files.isRegularFile(file)) {
-      throw new FarmConfigException(from + ": " + file + " is no file that can be read");
+      throw new FarmConfigException(from + ": " + file + " is not a regular file");
     }
     byte[] content;
     try (InputStream in = Files.newInputStream(file)) {
@@ -164,9 +166,10 @@ final class ConfigLines {
     bytes += content.length;
     if (content.length > MAX_FILE_BYTES || bytes > MAX_TOTAL_BYTES) {
       int most = content.length > MAX_FILE_BYTES ? MAX_FILE_BYTES : MAX_TOTAL_BYTES;
-      String what = content.length > MAX_FILE_BYTES ? "" : " with what is included before";
+      String what =
+          content.length > MAX_FILE_BYTES ? "" : " together with the files read before it";
       throw new FarmConfigException(
-          from + ": " + file + " has more than " + most + " bytes" + what);
+          from + ": " + file + " is larger than " + most + " bytes" + what);
     }
     files.push(new Open(file, content));
   }
@@ -174,19 +177,20 @@ final class ConfigLines {
   /** What makes Pound read something else than an editor shows; null if nothing does. */
   private static @Nullable String objection(byte[] content) {
     if (begins(content, 0xff, 0xfe) || begins(content, 0xfe, 0xff)) {
-      return "is in UTF-16, which Pound does not read: save it as UTF-8, without a byte-order mark";
+      return "is encoded in UTF-16, which Pound cannot read; save the file as UTF-8 without a"
+                 + " byte-order mark";
     }
     if (begins(content, 0xef, 0xbb, 0xbf)) {
-      return "begins with a byte-order mark, which Pound takes for a part of its first line, and"
-          + " does not start: save it as UTF-8 without one";
+      return "begins with a byte-order mark, which prevents Pound from starting; save the file as"
+                 + " UTF-8 without one";
     }
     int cr = 0;
     while (cr < content.length && content[cr] != '\r' && content[cr] != '\n') {
       cr++;
     }
     return cr + 1 < content.length && content[cr] == '\r' && !contains(content, '\n')
-        ? "has lines that end in a carriage return alone, of which Pound reads the first: save it"
-            + " with the line ends of Unix"
+        ? "ends its lines with a carriage return only, so Pound reads just the first line; save the"
+              + " file with Unix line endings"
         : null;
   }
 
@@ -216,7 +220,8 @@ final class ConfigLines {
           included.add(file);
         }
         if (included.size() > MAX_DIRECTORY_FILES) {
-          throw line.wrong(directory + " has more than " + MAX_DIRECTORY_FILES + " files");
+          throw line.wrong(
+              directory + " contains more than " + MAX_DIRECTORY_FILES + " files to include");
         }
       }
     } catch (IOException | DirectoryIteratorException e) {
@@ -231,7 +236,7 @@ final class ConfigLines {
 
   private static String reason(Exception e) {
     return e instanceof NoSuchFileException
-        ? "there is no such file"
+        ? "no such file or directory"
         : e instanceof AccessDeniedException ? "permission denied" : e.toString();
   }
 

@@ -155,7 +155,7 @@ final class FarmConfigReader {
         case "emergency" -> backend(line); // has no position
         case "session" -> {
           if (sessions.type() != SessionType.NONE) {
-            throw line.wrong("a second Session in the " + opened(block));
+            throw line.wrong("a second Session is not allowed in the " + opened(block));
           }
           sessions = session(line);
         }
@@ -218,19 +218,19 @@ final class FarmConfigReader {
       switch (line.name()) {
         case "type" -> {
           if (type != SessionType.NONE) {
-            throw line.wrong("a second Type in the " + opened(block));
+            throw line.wrong("a second Type is not allowed in the " + opened(block));
           }
           type = type(line);
         }
         case "ttl" -> {
           ttl = line.number(Integer.MIN_VALUE, Integer.MAX_VALUE);
           if (ttl == 0) {
-            throw line.wrong("TTL is not 0");
+            throw line.wrong("TTL must not be 0");
           }
         }
         case "id" -> {
           if (!type.hasId()) {
-            throw line.wrong("ID without a Type COOKIE, URL or HEADER before it");
+            throw line.wrong("ID must come after Type COOKIE, URL or HEADER");
           }
           id = line.quoted();
         }
@@ -245,7 +245,7 @@ final class FarmConfigReader {
 
   private static SessionType type(ConfigLine line) throws FarmConfigException {
     return SessionType.named(line.value())
-        .orElseThrow(() -> line.wrong("Type is IP, COOKIE, URL, PARM, BASIC or HEADER"));
+        .orElseThrow(() -> line.wrong("Type must be IP, COOKIE, URL, PARM, BASIC or HEADER"));
   }
 
   /** Its patterns, of which a request has to fit one. */
@@ -263,7 +263,7 @@ final class FarmConfigReader {
   private ConfigLine within(ConfigLine block) throws FarmConfigException {
     ConfigLine line = lines.next();
     if (line == null) {
-      throw block.wrong(block.directive() + " has no End");
+      throw block.wrong("the " + block.directive() + " block has no End");
     }
     return line;
   }
@@ -279,7 +279,7 @@ final class FarmConfigReader {
   private static void require(boolean there, ConfigLine block, String what)
       throws FarmConfigException {
     if (!there) {
-      throw block.wrong(block.directive() + " has no " + what);
+      throw block.wrong("the " + block.directive() + " block has no " + what);
     }
   }
 
@@ -288,7 +288,9 @@ final class FarmConfigReader {
     if (STRUCTURE.contains(line.name())) {
       throw line.wrong(
           line.directive()
-              + (block == null ? " outside of a block" : " inside the " + opened(block)));
+              + (block == null
+                  ? " is not allowed outside a block"
+                  : " is not allowed inside the " + opened(block)));
     }
     if (!KnownDirectives.has(line.directive()) && unknown.size() < FarmConfig.MAX_UNKNOWN) {
       unknown.add(line.place() + ": " + ConfigLine.utf8(line.directive()));
@@ -296,6 +298,6 @@ final class FarmConfigReader {
   }
 
   private static String opened(ConfigLine block) {
-    return block.directive() + " of line " + block.number();
+    return block.directive() + " block that starts on line " + block.number();
   }
 }

@@ -77,7 +77,7 @@ public final class FarmFile {
     Reading now = read(before.farm());
     reading = now;
     if (now.problem() != null && !now.problem().equals(before.problem())) {
-      log.warn("http {}: {}", farm, now.problem().text());
+      log.warn("Farm {}: {}", farm, now.problem().text());
     }
     if (now.problem() == null && now.farm() != null) {
       readByPound.seen(now.farm());
@@ -96,7 +96,10 @@ public final class FarmFile {
     }
     Path file = path.get();
     if (!Files.exists(file)) {
-      return new Reading(last, WarningCatalogue.NO_CONFIGURATION.with(file + " does not exist"));
+      return new Reading(
+          last,
+          WarningCatalogue.NO_CONFIGURATION.with(
+              "the Pound configuration file " + file + " does not exist"));
     }
     try {
       return new Reading(PoundFarm.read(file, farm), null);
@@ -160,18 +163,19 @@ public final class FarmFile {
     if (pending != null) {
       all.add(
           WarningCatalogue.RESTART_PENDING.with(
-              pending.config().file()
-                  + " says other services, backends or sessions than when Pound read it; what is"
-                  + " new in it counts once that Pound is restarted"));
+              "The services, backends or session settings in "
+                  + pending.config().file()
+                  + " have changed since Pound read the file. Restart Pound to apply the"
+                  + " changes."));
     }
     PoundFarm known = farm();
     if (known != null && known.config().globalSessions()) {
       all.add(
           WarningCatalogue.GLOBAL_SESSIONS.with(
               path.map(Path::toString).orElse(farm)
-                  + " keeps sessions in services outside of listeners, and Pound does not tell"
-                  + " where they belong: they are lost at a failover; move these services into"
-                  + " listeners"));
+                  + " has sticky sessions in global services (outside any listener). Pound does not"
+                  + " report which service these sessions belong to, so they are lost at a"
+                  + " failover. Move these services into listeners."));
     }
     return all;
   }
@@ -197,7 +201,8 @@ public final class FarmFile {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
-        + ") had read it, and what it said then is not known: restart that Pound";
+        + ") read it, so the running configuration is unknown and no sessions can be written;"
+        + " restart this Pound";
   }
 
   /**
@@ -211,7 +216,8 @@ public final class FarmFile {
     }
     Reading now = reading;
     if (now.problem() != null || now.farm() == null || path.isEmpty()) {
-      String text = now.problem() == null ? "no configuration file is known" : now.problem().text();
+      String text =
+          now.problem() == null ? "no pound.cfg is known for this farm" : now.problem().text();
       return new Description(null, Reason.NO_CONFIGURATION, text);
     }
     return new Description(null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, newer(path.get(), peer));

@@ -40,11 +40,11 @@ final class ForeignConnectionDetector {
   static @Nullable ForeignConnectionDetector watch(Path socket) {
     try {
       if (!attributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
-        throw new IOException("it is a link, or not writable");
+        throw new IOException("the socket file is a symbolic link or is not writable");
       }
       return new ForeignConnectionDetector(socket, attributes(socket));
     } catch (IOException e) {
-      log.info("Other programs that connect to {} will not be noticed: {}", socket, e.toString());
+      log.info("Cannot detect other programs that connect to {}: {}", socket, e.toString());
       return null;
     }
   }

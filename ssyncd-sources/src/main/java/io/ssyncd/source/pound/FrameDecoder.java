@@ -194,7 +194,7 @@ public final class FrameDecoder {
     }
     int length = in.get(at) & 0xff;
     if (length == 0) {
-      throw new MalformedFrameException(offset, "has an empty address");
+      throw new MalformedFrameException(offset, "has an empty backend address");
     }
     int timeAt = at + 1 + length;
     if (timeAt + Long.BYTES > end) {
@@ -219,13 +219,15 @@ public final class FrameDecoder {
   private void requireHead(ByteBuffer in, int from, int end) throws MalformedFrameException {
     if (from < end && (in.get(from) & 0xff) != FrameFormat.MAGIC_0
         || from + 1 < end && (in.get(from + 1) & 0xff) != FrameFormat.MAGIC_1) {
-      throw new MalformedFrameException(offset, "does not begin with ef ab");
+      throw new MalformedFrameException(offset, "does not begin with the magic bytes ef ab");
     }
     if (from + 2 < end && in.get(from + 2) != FrameFormat.TYPE_HTTP) {
-      throw new MalformedFrameException(offset, "is of type " + (in.get(from + 2) & 0xff));
+      throw new MalformedFrameException(
+          offset, "has the unknown type " + (in.get(from + 2) & 0xff));
     }
     if (from + 5 < end && (in.get(from + 5) & 0xff) > ACTION_WRITE) {
-      throw new MalformedFrameException(offset, "has the action " + (in.get(from + 5) & 0xff));
+      throw new MalformedFrameException(
+          offset, "has the unknown action " + (in.get(from + 5) & 0xff));
     }
   }
 
@@ -236,14 +238,14 @@ public final class FrameDecoder {
       same = in.get(at + i) == farmBytes[i];
     }
     if (!same) {
-      throw new MalformedFrameException(offset, "is of another farm than " + farm);
+      throw new MalformedFrameException(offset, "belongs to a farm other than " + farm);
     }
   }
 
   private long seconds(long seconds) throws MalformedFrameException {
     if (seconds < 0 || seconds > FrameFormat.MAX_SECONDS) {
       throw new MalformedFrameException(
-          offset, "has the last access " + Long.toUnsignedString(seconds));
+          offset, "has the invalid last-access time " + Long.toUnsignedString(seconds));
     }
     return seconds;
   }
@@ -251,7 +253,7 @@ public final class FrameDecoder {
   private HttpKey key(ByteBuffer in, int ids, int action) throws MalformedFrameException {
     Bytes key = text(in, ids + IDS_BYTES, action, "key");
     if (key.length() == 0) {
-      throw new MalformedFrameException(offset, "has a key that begins with a NUL");
+      throw new MalformedFrameException(offset, "has a key that begins with a NUL byte");
     }
     return new HttpKey(
         farm, in.getInt(ids) & HttpKey.MAX_ID, in.getInt(ids + 4) & HttpKey.MAX_ID, key);
@@ -266,7 +268,7 @@ public final class FrameDecoder {
       length++;
     }
     if (length < counted && action != ACTION_WRITE) {
-      throw new MalformedFrameException(offset, "has a NUL in its " + what);
+      throw new MalformedFrameException(offset, "has a NUL byte in its " + what);
     }
     int position = in.position();
     Bytes text = Bytes.read(in.position(at + 1), length);

@@ -86,14 +86,18 @@ public final class FrameEncoder {
   private static void requireText(String what, Bytes bytes) {
     if (!fits(bytes)) {
       throw new IllegalArgumentException(
-          "Pound takes no " + what + " of " + bytes.length() + " bytes, or with a NUL inside");
+          "Pound cannot accept this "
+              + what
+              + " of "
+              + bytes.length()
+              + " bytes: it is empty, too long, or contains a NUL byte");
     }
   }
 
   private static void requireIds(HttpKey key, long backend) {
     if (key.listener() > MAX_ID || key.service() > MAX_ID || backend > MAX_ID) {
       throw new IllegalArgumentException(
-          key + " on backend " + backend + ": Pound takes no id over " + MAX_ID);
+          key + " on backend " + backend + ": Pound does not accept IDs above " + MAX_ID);
     }
   }
 

@@ -99,7 +99,7 @@ final class FrameSender {
         throw new InterruptedException();
       }
       if (!open) {
-        throw new IOException(config.socket() + ": the connection to Pound ended");
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
       if (socket.write(frames) > 0) {
         waitingSince = System.nanoTime();
@@ -111,7 +111,8 @@ final class FrameSender {
           cut = true;
           open = false;
         }
-        throw new IOException(config.socket() + ": Pound takes nothing any more");
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
       }
     }
   }
@@ -139,7 +140,8 @@ final class FrameSender {
         waitingSince = System.nanoTime();
       } else if (System.nanoTime() - waitingSince > config.answerTimeout().toNanos()) {
         stuck = true;
-        throw new IOException(config.socket() + ": Pound takes nothing any more");
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
       }
       TimeUnit.MILLISECONDS.sleep(1); // there is no event to wait for
     }
@@ -151,7 +153,7 @@ final class FrameSender {
       OptionalInt unsent = open ? queue.unsent() : OptionalInt.empty();
       // Of a process that is gone nothing is unsent: so the order of these two questions matters.
       if (!open || (queue.await(0) & SocketQueue.HUNG_UP) != 0) {
-        throw new IOException(config.socket() + ": the connection to Pound ended");
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
       return unsent;
     } finally {
@@ -172,7 +174,7 @@ final class FrameSender {
       encoding.accept(small.clear());
       send(small.flip(), config.closeTimeout(), false);
     } catch (InterruptedException e) {
-      throw new AssertionError("not interruptible", e);
+      throw new AssertionError("an uninterruptible send was interrupted", e);
     } finally {
       sending.unlock();
     }

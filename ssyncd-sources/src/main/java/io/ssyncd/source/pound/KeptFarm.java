@@ -43,7 +43,11 @@ final class KeptFarm {
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IOException | FarmConfigException e) {
-      log.warn("http {}: {} cannot be read: {}", farm, file, e.toString());
+      log.warn(
+          "Farm {}: cannot read {}, the saved copy of Pound's running configuration: {}",
+          farm,
+          file,
+          e.toString());
       return Optional.empty();
     }
   }
@@ -55,8 +59,8 @@ final class KeptFarm {
       replace(file(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
-          "http {}: what its Pound has read is not kept, so that a changed file may count for"
-              + " nothing after a restart of this daemon: {}",
+          "Farm {}: cannot save a copy of Pound's running configuration. If pound.cfg changes and"
+              + " ssyncd then restarts, Pound must be restarted too: {}",
           farm,
           e.toString());
     }

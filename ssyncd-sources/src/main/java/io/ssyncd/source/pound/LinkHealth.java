@@ -39,13 +39,13 @@ final class LinkHealth {
   void connected(PeerProcess process) {
     connections.incrementAndGet();
     problem = null;
-    log.info("http {}: connected to Pound, pid {}", config.farm(), process.pid());
+    log.info("Farm {}: connected to Pound (pid {}).", config.farm(), process.pid());
   }
 
   /** There is none, because of this. */
   void broken(Warning why) {
     if (!Objects.equals(problem, why)) {
-      log.warn("http {}: {}", config.farm(), why.text());
+      log.warn("Farm {}: {}", config.farm(), why.text());
     }
     problem = why;
   }
@@ -54,7 +54,7 @@ final class LinkHealth {
   void garbage(Warning what) {
     malformed.incrementAndGet();
     garbage = new Garbage(what, System.nanoTime());
-    log.warn("http {}: {}", config.farm(), what.text());
+    log.warn("Farm {}: {}", config.farm(), what.text());
   }
 
   /** Why there is no connection; null if there is one, or never was. */
@@ -83,7 +83,10 @@ final class LinkHealth {
     if (mirror.size() >= mirror.bound()) {
       all.add(
           WarningCatalogue.POUND_SESSIONS_LIMIT.with(
-              config.socket() + ": Pound holds more sessions than the limit of " + mirror.bound()));
+              config.socket()
+                  + ": Pound has reached the limit of "
+                  + mirror.bound()
+                  + " sessions (http.max-sessions). Further sessions are not replicated."));
     }
     Garbage seen = garbage;
     if (seen != null
@@ -96,7 +99,11 @@ final class LinkHealth {
 
   private void addOf(PoundConnection now, List<Warning> all) {
     if (now.stalled()) {
-      all.add(WarningCatalogue.POUND_STALLED.with(config.socket() + ": Pound does not answer"));
+      all.add(
+          WarningCatalogue.POUND_STALLED.with(
+              config.socket()
+                  + ": Pound does not respond on its session socket. Check whether the Pound"
+                  + " process is stopped or hung."));
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
@@ -110,8 +117,7 @@ final class LinkHealth {
    * whose pid appears as 0.
    */
   static Warning deaf(Path socket, PeerProcess worker) {
-    String event =
-        socket + ": Pound accepts sessions but reports none, so they are not replicated.";
+    String event = socket + ": Pound sends no session events, so its sessions are not replicated.";
     PeerProcess eldest = worker.monitor().orElse(null);
     if (eldest == null) {
       return WarningCatalogue.POUND_DEAF.with(event + " Restart this Pound.");
@@ -119,7 +125,7 @@ final class LinkHealth {
     boolean monitored = !eldest.equals(worker);
     String action =
         monitored
-            ? " Its monitor starts a new worker after: kill -9 " + worker.pid()
+            ? " Pound's monitor process starts a new worker if you run: kill -9 " + worker.pid()
             : " Restart this Pound, which has no monitor process.";
     return WarningCatalogue.POUND_DEAF.with(
         event + action, WarningField.PID.is(worker.pid()), WarningField.MONITOR.is(monitored));

@@ -49,9 +49,16 @@ public final class MaintenanceLink {
     try {
       known = Bytes.of(Files.readAllBytes(from));
     } catch (NoSuchFileException e) {
-      log.debug("http {}: nothing is under maintenance", link.config().farm(), e);
+      log.debug(
+          "Farm {}: no list of services and backends disabled with poundctl has been saved.",
+          link.config().farm(),
+          e);
     } catch (IOException e) {
-      log.warn("http {}: {} cannot be read: {}", link.config().farm(), from, e.toString());
+      log.warn(
+          "Farm {}: cannot read {}, the saved list of disabled services and backends: {}",
+          link.config().farm(),
+          from,
+          e.toString());
     }
   }
 
@@ -71,7 +78,11 @@ public final class MaintenanceLink {
           try {
             KeptFarm.replace(to, now.toArray());
           } catch (IOException e) {
-            log.warn("http {}: {} cannot be written: {}", link.config().farm(), to, e.toString());
+            log.warn(
+                "Farm {}: cannot save the list of disabled services and backends to {}: {}",
+                link.config().farm(),
+                to,
+                e.toString());
           }
         });
   }
@@ -100,7 +111,7 @@ public final class MaintenanceLink {
       }
       failed = now.isWhole() ? null : tooMany();
     } catch (IOException e) {
-      fail("what is disabled in its Pound is not known", e);
+      fail("cannot read which services and backends are disabled in Pound", e);
     }
   }
 
@@ -128,7 +139,7 @@ public final class MaintenanceLink {
       done = now;
       failed = null;
     } catch (IOException e) {
-      fail("what was disabled in the Pound that served before may not be so here", e);
+      fail("cannot disable the services and backends that were disabled in the leader's Pound", e);
     }
     return changed;
   }
@@ -144,7 +155,7 @@ public final class MaintenanceLink {
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.named(each.getKey()))
           .toList();
     } catch (IOException e) {
-      fail("what is disabled in its Pound is not known", e);
+      fail("cannot read which services and backends are disabled in Pound", e);
       return List.of();
     }
   }
@@ -164,25 +175,25 @@ public final class MaintenanceLink {
         var unused = poundctl.state();
         failed = null;
       } catch (IOException e) {
-        log.debug("http {}: Pound's tool fails still", link.config().farm(), e);
+        log.debug("Farm {}: poundctl is still failing.", link.config().farm(), e);
       }
     }
   }
 
   private Warning tooMany() {
     return WarningCatalogue.MAINTENANCE_UNKNOWN.with(
-        "http "
+        "Farm "
             + link.config().farm()
             + ": more than "
             + Maintenance.MAX_CHANGES
-            + " services and backends are disabled or enabled by hand; those beyond are not so"
-            + " after a failover");
+            + " services and backends were disabled or enabled with poundctl. Changes beyond that"
+            + " limit are lost at a failover.");
   }
 
   private void fail(String what, IOException e) {
     Warning now =
         WarningCatalogue.MAINTENANCE_UNKNOWN.with(
-            "http " + link.config().farm() + ": " + what + ": " + e.getMessage());
+            "Farm " + link.config().farm() + ": " + what + ": " + e.getMessage());
     if (!now.equals(failed)) {
       log.warn(now.text());
     }

@@ -17,7 +17,7 @@ public final class MalformedFrameException extends IOException {
    * @param offset of the frame in its stream, in bytes
    */
   public MalformedFrameException(long offset, String what) {
-    super("frame at byte " + offset + ": " + what);
+    super("the frame at byte " + offset + " " + what);
     this.offset = offset;
   }
 

@@ -31,7 +31,13 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
     if (!owner.allows(uid)) {
       throw new LinkException(
           WarningCatalogue.POUND_PEER_REFUSED.code(),
-          path + " belongs to a process of uid " + uid + ", not to " + owner.text());
+          "refusing to use "
+              + path
+              + ": the listening process runs as uid "
+              + uid
+              + ", not as "
+              + owner.text()
+              + " (see http.user)");
     }
     int pid = credentials.getPid();
     if (pid == 0) {
@@ -44,7 +50,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                 () ->
                     new LinkException(
                         WarningCatalogue.POUND_UNREACHABLE.code(),
-                        path + ": its process " + pid + " is gone"));
+                        path + ": the Pound process (pid " + pid + ") has exited"));
     long configured =
         process
             .configuredAtMs()
@@ -52,7 +58,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                 () ->
                     new LinkException(
                         WarningCatalogue.POUND_UNREACHABLE.code(),
-                        path + ": its process " + pid + " is gone"));
+                        path + ": the Pound process (pid " + pid + ") has exited"));
     return new Peer(process, uid, configured);
   }
 }

@@ -38,6 +38,6 @@ final class PeerOwner {
   }
 
   String text() {
-    return name().map(name -> "root or " + name).orElse("root or this process's own user");
+    return name().map(name -> "root or " + name).orElse("root or ssyncd's own user");
   }
 }

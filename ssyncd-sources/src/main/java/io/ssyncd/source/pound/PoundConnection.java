@@ -313,7 +313,7 @@ public final class PoundConnection {
       }
     }
     if (!sender.isOpen()) {
-      next.result().completeExceptionally(new IOException("the connection to Pound ended"));
+      next.result().completeExceptionally(new IOException("the connection to Pound was closed"));
     }
     return next.result();
   }
@@ -323,10 +323,12 @@ public final class PoundConnection {
       try {
         return result.get(PoundSocket.PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
       } catch (ExecutionException e) {
-        throw new IOException(config.socket() + ": no dump: " + e.getCause(), e);
+        throw new IOException(
+            config.socket() + ": Pound's session dump failed: " + e.getCause(), e);
       } catch (TimeoutException e) {
         if (dumpStalled()) {
-          throw new IOException(config.socket() + ": Pound does not answer", e);
+          throw new IOException(
+              config.socket() + ": Pound does not respond to the request for a session dump", e);
         }
       }
     }
@@ -343,7 +345,10 @@ public final class PoundConnection {
   public void send(ByteBuffer wholeFrames) throws IOException, InterruptedException {
     if (wholeFrames.remaining() > sendBytes()) {
       throw new IllegalArgumentException(
-          "at most " + sendBytes() + " bytes a send, not " + wholeFrames.remaining());
+          "one write to Pound is limited to "
+              + sendBytes()
+              + " bytes, but this one has "
+              + wholeFrames.remaining());
     }
     sends.incrementAndGet();
     sender.send(wholeFrames);

@@ -81,9 +81,13 @@ public final class PoundFarm {
     PoundFarm read = new FarmConfigReader(file).read();
     String name = read.config.name();
     if (!name.equals(farm) && !withoutBlanksAndQuotes(name).equals(farm)) {
-      String named = name.isEmpty() ? "names no farm" : "is of farm " + name;
-      String why = name.indexOf('#') < 0 ? "" : ": Pound takes all of the line for its Name";
-      throw new FarmConfigException(file + ": " + named + ", not of " + farm + why);
+      String named =
+          name.isEmpty() ? "the file has no Name directive" : "the file's Name is \"" + name + "\"";
+      String why =
+          name.indexOf('#') < 0
+              ? ""
+              : " (Pound treats the rest of the line, including a comment, as the name)";
+      throw new FarmConfigException(file + ": " + named + ", but the farm is named " + farm + why);
     }
     return read;
   }

@@ -108,7 +108,7 @@ public final class PoundLink implements AutoCloseable {
       Warning why = health.problem();
       throw why == null
           ? new LinkException(
-              WarningCatalogue.POUND_UNREACHABLE.code(), path + ": not connected yet")
+              WarningCatalogue.POUND_UNREACHABLE.code(), path + ": not connected to Pound yet")
           : new LinkException(why.code(), why.text());
     }
     return now;
@@ -191,7 +191,8 @@ public final class PoundLink implements AutoCloseable {
       try {
         Dump unused = now.dump(true);
       } catch (IOException e) {
-        log.debug("http {}: a deaf Pound was not asked again", config.farm(), e);
+        log.debug(
+            "Farm {}: cannot check whether Pound sends session events again.", config.farm(), e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -255,7 +256,8 @@ public final class PoundLink implements AutoCloseable {
         health.broken(unreachable(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
         // LinkageError: the native part of jnr could not be unpacked or loaded.
-        log.error("http {}: reading failed, connecting again", config.farm(), e);
+        log.error(
+            "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
         health.broken(unreachable("internal error: " + e));
       }
       failures = useful ? 0 : failures + 1;
@@ -270,7 +272,7 @@ public final class PoundLink implements AutoCloseable {
   /** Follows one connection to its end; says whether it was of use. */
   private boolean follow(PoundSocket socket) throws IOException {
     PoundConnection now = begin(socket);
-    Warning end = unreachable("Pound ended the connection");
+    Warning end = unreachable("Pound closed the connection");
     boolean frames = true;
     try {
       listener.connected(now.peer().process());
@@ -326,10 +328,11 @@ public final class PoundLink implements AutoCloseable {
       int times = deaf.passed(process, System.nanoTime());
       if (times <= 2) { // it is asked again and again
         log.warn(
-            "http {}: Pound, pid {}, tells of nothing{}",
+            "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
+                + " {}",
             config.farm(),
             process.pid(),
-            times == 1 ? "; connecting again" : "; its worker has to be restarted");
+            times == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
       return times > 1; // another's connection may have silenced ours: a new one cures that, once
     }
@@ -337,11 +340,12 @@ public final class PoundLink implements AutoCloseable {
       deaf.lifted();
     }
     log.info(
-        "http {}: dump {} of Pound, pid {}: {} sessions",
+        "Farm {}: received a session dump from Pound (pid {}) with {} sessions; event stream state:"
+            + " {}.",
         config.farm(),
-        dump.liveness(),
         process.pid(),
-        mirror.size());
+        mirror.size(),
+        dump.liveness());
     later(() -> settle(dump));
     return true;
   }
@@ -367,7 +371,10 @@ public final class PoundLink implements AutoCloseable {
     try {
       executor.execute(task);
     } catch (RejectedExecutionException e) {
-      log.debug("http {}: closing", config.farm(), e);
+      log.debug(
+          "Farm {}: skipped a background task because the connection to Pound is closing.",
+          config.farm(),
+          e);
     }
   }
 

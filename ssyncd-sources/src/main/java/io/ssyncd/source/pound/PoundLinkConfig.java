@@ -55,7 +55,7 @@ public record PoundLinkConfig(
   public PoundLinkConfig {
     Scope.farm(farm);
     if (maxSessions < 1) {
-      throw new IllegalArgumentException("max-sessions is 1 or more, not " + maxSessions);
+      throw new IllegalArgumentException("max-sessions must be at least 1, not " + maxSessions);
     }
   }
 

@@ -28,7 +28,7 @@ public final class PoundMonitor {
   private static final Duration GRACE = Duration.ofMillis(1_200);
 
   private static final Readiness CONNECTING =
-      Readiness.catchingUp("the connection to Pound is being opened", 0, Duration.ZERO);
+      Readiness.catchingUp("ssyncd is connecting to Pound", 0, Duration.ZERO);
 
   private static final Logger log = LoggerFactory.getLogger(PoundMonitor.class);
 
@@ -83,7 +83,8 @@ public final class PoundMonitor {
       }
       // Pound sends events only to its newest connection, and to none after that one is closed.
       log.warn(
-          "http {}: Another program connected to {}, which silences Pound's events. Reconnecting.",
+          "Farm {}: another program connected to {}, which stops Pound's session events."
+              + " Reconnecting.",
           link.config().farm(),
           link.socket());
       detector = null;
@@ -91,10 +92,10 @@ public final class PoundMonitor {
     }
     Dump dump = connection.lastDump();
     if (dump == null) {
-      return Readiness.catchingUp("Pound's sessions are being read", 0, Duration.ZERO);
+      return Readiness.catchingUp("ssyncd is reading Pound's sessions", 0, Duration.ZERO);
     }
     return dump.liveness() == Dump.Liveness.DEAF
-        ? Readiness.notReplicating("Pound no longer reports its sessions (pound-deaf)")
+        ? Readiness.notReplicating("Pound sends no session events (pound-deaf)")
         : Readiness.READY;
   }
 
@@ -127,7 +128,7 @@ public final class PoundMonitor {
       }
     } catch (IOException e) {
       // The reading thread sees the same broken connection and reports it.
-      log.debug("http {}: The ping failed: {}", link.config().farm(), e.toString());
+      log.debug("Farm {}: cannot ping Pound: {}", link.config().farm(), e.toString());
     }
     return false;
   }

@@ -51,7 +51,8 @@ final class PoundSocket implements Closeable {
       connected = channel.connect(new UnixSocketAddress(path.toString()));
       if (!connected) {
         throw new LinkException(
-            WarningCatalogue.POUND_UNREACHABLE.code(), path + ": no room in its backlog");
+            WarningCatalogue.POUND_UNREACHABLE.code(),
+            path + ": Pound is not accepting connections (its listen backlog is full)");
       }
       return new PoundSocket(channel);
     } catch (LinkException e) {
@@ -62,7 +63,7 @@ final class PoundSocket implements Closeable {
           path
               + ": "
               + lowerCase(String.valueOf(e.getMessage()))
-              + ": is the farm's Pound running, with -s?",
+              + "; check that the farm's Pound is running and was started with -s",
           e);
     } finally {
       if (!connected) {
@@ -118,7 +119,8 @@ final class PoundSocket implements Closeable {
     return switch (error) {
       case EAGAIN, EWOULDBLOCK -> 0;
       case ECONNRESET -> -1;
-      default -> throw new IOException("cannot read: " + error.description());
+      default ->
+          throw new IOException("cannot read from Pound's session socket: " + error.description());
     };
   }
 
@@ -136,7 +138,8 @@ final class PoundSocket implements Closeable {
     Errno error = Native.getLastError();
     return switch (error) {
       case EAGAIN, EWOULDBLOCK -> 0;
-      default -> throw new IOException("cannot write: " + error.description());
+      default ->
+          throw new IOException("cannot write to Pound's session socket: " + error.description());
     };
   }
 

@@ -136,7 +136,10 @@ public final class PoundSource implements SessionSource {
     try {
       worker.execute(task);
     } catch (RejectedExecutionException e) {
-      log.debug("http {}: closing", config.farm(), e);
+      log.debug(
+          "Farm {}: skipped a background task because the connection to Pound is closing.",
+          config.farm(),
+          e);
     }
   }
 
@@ -154,7 +157,10 @@ public final class PoundSource implements SessionSource {
       reports.replaced();
     }
     log.warn(
-        "http {}: another Pound, pid {}: it is to be written first", config.farm(), process.pid());
+        "Farm {}: Pound was restarted (new pid {}). Ingest pauses until the replicated sessions are"
+            + " written to the new process.",
+        config.farm(),
+        process.pid());
     to.replaced();
     return false;
   }
@@ -309,8 +315,8 @@ public final class PoundSource implements SessionSource {
       reports.replaced();
     }
     log.warn(
-        "http {}: this host's clock stepped forward, so Pound would expire its sessions early."
-            + " Rewriting them from the cluster.",
+        "Farm {}: this host's clock stepped forward, so Pound would expire its sessions early."
+            + " Rewriting them from the replicated state.",
         config.farm());
     to.replaced();
   }
@@ -337,7 +343,8 @@ public final class PoundSource implements SessionSource {
     List<HttpKey> outlived = sweep.outlived(to.table().records(scope));
     if (sweep.spared() > 0) {
       log.info(
-          "http {}: {} sessions do not expire: they only look old, for the clock was set forward",
+          "Farm {}: postponed the expiry of {} sessions, which may only appear old because this"
+              + " host's clock stepped forward.",
           config.farm(),
           sweep.spared());
     }

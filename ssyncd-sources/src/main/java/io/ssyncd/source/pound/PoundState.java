@@ -53,7 +53,7 @@ final class PoundState {
     for (String line = line(in); line != null; line = line(in)) {
       taken += line.length();
       if (taken > mostBytes) {
-        throw new IOException("its output is longer than " + mostBytes + " bytes");
+        throw new IOException("the poundctl output is longer than " + mostBytes + " bytes");
       }
       Matcher at = LISTENER.matcher(line);
       if (at.matches()) {
@@ -72,7 +72,7 @@ final class PoundState {
       whole = line.equals("</pound>");
     }
     if (!whole) {
-      throw new IOException("its output is no list of services");
+      throw new IOException("the poundctl output is not a complete list of services");
     }
     return parts;
   }
@@ -85,7 +85,8 @@ final class PoundState {
       }
       bytes.write(b);
       if (bytes.size() > MAX_LINE_BYTES) {
-        throw new IOException("its output has a line of more than " + MAX_LINE_BYTES + " bytes");
+        throw new IOException(
+            "the poundctl output has a line longer than " + MAX_LINE_BYTES + " bytes");
       }
     }
     return bytes.size() == 0 ? null : bytes.toString(StandardCharsets.ISO_8859_1);

@@ -93,7 +93,7 @@ public final class Poundctl {
       throws IOException, InterruptedException {
     String objection = ProgramFile.objection(tool.program()).orElse(null);
     if (objection != null) {
-      throw new IOException("poundctl is not run: " + objection);
+      throw new IOException("cannot run poundctl: " + objection);
     }
     Kin kin = new Kin();
     List<String> line =
@@ -133,7 +133,7 @@ public final class Poundctl {
       return result;
     } catch (TimeoutException e) {
       throw new IOException(
-          tool.program() + " did not end within " + tool.timeout().toMillis() + " ms", e);
+          tool.program() + " did not finish within " + tool.timeout().toMillis() + " ms", e);
     } catch (ExecutionException e) {
       // A tool that says why it failed says more than its missing output.
       if (process.waitFor(LAST_STEP.toMillis(), TimeUnit.MILLISECONDS)
@@ -147,13 +147,13 @@ public final class Poundctl {
 
   private void check(Process process) throws IOException, InterruptedException {
     if (!process.waitFor(LAST_STEP.toMillis(), TimeUnit.MILLISECONDS)) {
-      throw new IOException(tool.program() + " did not end after its output");
+      throw new IOException(tool.program() + " closed its output but did not exit");
     }
     if (process.exitValue() != 0) {
       String complaint = complaint(process);
       throw new IOException(
           tool.program()
-              + " ended with "
+              + " exited with code "
               + process.exitValue()
               + (complaint.isEmpty() ? "" : ": " + complaint));
     }

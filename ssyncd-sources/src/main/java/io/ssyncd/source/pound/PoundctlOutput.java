@@ -41,7 +41,9 @@ final class PoundctlOutput {
       }
       // Its message may quote what it read: session keys.
       throw new IOException(
-          "its output is no list of sessions: line " + e.getLocation().getLineNumber());
+          "the poundctl output is not a valid session list (error on line "
+              + e.getLocation().getLineNumber()
+              + ")");
     }
   }
 
@@ -61,14 +63,15 @@ final class PoundctlOutput {
       if (event == XMLStreamConstants.START_ELEMENT) {
         begin(xml.getLocalName());
       } else if (event == XMLStreamConstants.DTD || event == XMLStreamConstants.ENTITY_REFERENCE) {
-        throw new IOException("its output is no list of sessions, but asks for more to be read");
+        throw new IOException(
+            "the poundctl output contains an XML DTD or entity reference, which is not allowed");
       } else if (event == XMLStreamConstants.END_ELEMENT) {
         whole = xml.getLocalName().equals("pound");
         end(xml.getLocalName());
       }
     }
     if (!whole) {
-      throw new IOException("its output is no list of sessions");
+      throw new IOException("the poundctl output is not a complete session list");
     }
   }
 
@@ -94,7 +97,7 @@ final class PoundctlOutput {
   private void session() throws IOException {
     String key = xml.getAttributeValue(null, "key");
     if (service < 0 || key == null) {
-      throw new IOException("its output has a session that is nowhere");
+      throw new IOException("the poundctl output has a session without a service or a key");
     }
     if (listener >= 0 && !key.isEmpty()) {
       to.session(listener, service, Bytes.of(PoundctlText.bytes(key)), number("backend"));
@@ -107,7 +110,12 @@ final class PoundctlOutput {
       return Long.parseLong(String.valueOf(value));
     } catch (NumberFormatException e) {
       throw new IOException(
-          "its output has a " + xml.getLocalName() + " without a number as " + attribute, e);
+          "the poundctl output has a <"
+              + xml.getLocalName()
+              + "> element whose attribute "
+              + attribute
+              + " is not a number",
+          e);
     }
   }
 }

@@ -64,11 +64,12 @@ final class PoundctlText extends Reader {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     for (int b = from.read(); b >= 0; b = from.read()) {
       if (++taken > mostBytes) {
-        throw new IOException("its output is longer than " + mostBytes + " bytes");
+        throw new IOException("the poundctl output is longer than " + mostBytes + " bytes");
       }
       bytes.write(b);
       if (bytes.size() > MAX_LINE_BYTES) {
-        throw new IOException("its output has a line of more than " + MAX_LINE_BYTES + " bytes");
+        throw new IOException(
+            "the poundctl output has a line longer than " + MAX_LINE_BYTES + " bytes");
       }
       if (b == '\n') {
         String text = bytes.toString(StandardCharsets.ISO_8859_1);

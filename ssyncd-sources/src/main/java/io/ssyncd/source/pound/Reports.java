@@ -157,8 +157,8 @@ final class Reports {
   void compared() {
     if (passingOver && notAdopted > 0) {
       log.warn(
-          "http {}: {} sessions that its Pound had when this node began to lead are not taken into"
-              + " the cluster (http.adopt = never) until their clients come again",
+          "Farm {}: {} sessions that Pound had before this member became leader are not replicated"
+              + " until their clients return, because http.adopt = never.",
           config.farm(),
           notAdopted);
     }
@@ -313,7 +313,8 @@ final class Reports {
     overflows++;
     state = State.OVERFLOWED;
     log.warn(
-        "http {}: more changes than the log takes; all is compared again later", config.farm());
+        "Farm {}: the ingest queue is full. A full resync will follow when the queue drains.",
+        config.farm());
     return false;
   }
 

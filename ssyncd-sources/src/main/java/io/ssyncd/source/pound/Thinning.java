@@ -24,10 +24,10 @@ public record Thinning(Duration least, int fraction, Duration unknownTtl) {
 
   public Thinning {
     if (least.isNegative() || unknownTtl.isNegative()) {
-      throw new IllegalArgumentException("a thinning interval is not negative");
+      throw new IllegalArgumentException("a thinning interval must not be negative");
     }
     if (fraction < 2) {
-      throw new IllegalArgumentException("a fraction of the TTL is 2 or more, not " + fraction);
+      throw new IllegalArgumentException("thinning.fraction must be at least 2, not " + fraction);
     }
   }
 

@@ -20,7 +20,7 @@ public final class ProgramFile {
     try {
       return objection(Path.of(program));
     } catch (InvalidPathException e) {
-      return Optional.of("is no path: " + e.getReason());
+      return Optional.of("the program name is not a valid path: " + e.getReason());
     }
   }
 
@@ -30,14 +30,14 @@ public final class ProgramFile {
       return Optional.of(program + " is not an absolute path");
     }
     if (!Files.exists(program)) {
-      String why = Files.notExists(program) ? " does not exist" : " cannot be seen by this user";
+      String why = Files.notExists(program) ? " does not exist" : " is not accessible to this user";
       return Optional.of(program + why);
     }
     if (!Files.isRegularFile(program)) {
-      return Optional.of(program + " is no file");
+      return Optional.of(program + " is not a regular file");
     }
     if (!Files.isExecutable(program)) {
-      return Optional.of(program + " is not executable: chmod +x");
+      return Optional.of(program + " is not executable; run chmod +x on it");
     }
     try {
       Path real = program.toRealPath();
@@ -47,14 +47,14 @@ public final class ProgramFile {
               .map(way -> text(program, real, way.at()))
               .findFirst();
     } catch (IOException e) {
-      return Optional.of(program + " cannot be looked at: " + e);
+      return Optional.of("cannot check the permissions of " + program + ": " + e);
     }
   }
 
   /** Whoever can write to any directory on the way can put another tree there. */
   private static String text(Path program, Path real, Path open) {
     return open.equals(real)
-        ? real + " can be changed by everybody on this host: chmod o-w " + real
-        : program + " can be replaced by everybody on this host: chmod o-w " + open;
+        ? real + " is writable by every user on this host; run chmod o-w " + real
+        : program + " can be replaced by every user on this host; run chmod o-w " + open;
   }
 }

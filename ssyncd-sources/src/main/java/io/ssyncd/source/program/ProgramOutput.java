@@ -41,7 +41,7 @@ final class ProgramOutput {
             .filter(line -> !line.isBlank())
             .collect(java.util.stream.Collectors.toCollection(java.util.ArrayList::new));
     if (beyond > 0) {
-      lines.add("(" + beyond + " more bytes)");
+      lines.add("(" + beyond + " more bytes of output omitted)");
     }
     return lines;
   }

@@ -81,7 +81,7 @@ public final class ProgramRun {
       return follow(process, from);
     } catch (IOException e) {
       kill(process);
-      return end(Result.FAILED, "its output cannot be read: " + e);
+      return end(Result.FAILED, "cannot read the program's output: " + e);
     } catch (InterruptedException e) {
       kill(process);
       throw e;
@@ -110,7 +110,9 @@ public final class ProgramRun {
         kill(process);
         return end(
             Result.TIMEOUT,
-            "it took longer than " + timeout.toMillis() + " ms, and was killed with its children");
+            "the program timed out after "
+                + timeout.toMillis()
+                + " ms and was killed with its child processes");
       }
     }
     boolean unused = output.take(from);
@@ -121,8 +123,8 @@ public final class ProgramRun {
   /** The JVM tells a signal as a shell does. */
   private static String exitText(int exit) {
     return exit > 128 && exit < 160
-        ? "a signal ended it: " + (exit - 128)
-        : "it ended with " + exit;
+        ? "the program was killed by signal " + (exit - 128)
+        : "the program exited with code " + exit;
   }
 
   private End end(Result result, String text) {
@@ -131,7 +133,8 @@ public final class ProgramRun {
 
   private void kill(Process process) {
     if (!kin.kill(process)) {
-      log.warn("{}: some of its children may live on", command.get(0));
+      log.warn(
+          "{} was killed, but some of its child processes may still be running.", command.get(0));
     }
   }
 }

@@ -82,7 +82,9 @@ final class ConntrackEvents {
       thread.start();
     } else if (config.wanted() && !absenceTold) {
       absenceTold = true;
-      log.info("no conntrack tool is installed: new clients are seen when tables are polled");
+      log.info(
+          "The conntrack program is not installed, so new clients are detected only by the periodic"
+              + " scan of the xt_recent tables.");
     }
   }
 
@@ -207,8 +209,8 @@ final class ConntrackEvents {
 
     private static String silence(Process from) throws InterruptedException {
       return from.waitFor(TO_END_MS, TimeUnit.MILLISECONDS)
-          ? "it ended with exit code " + from.exitValue() + " and said nothing"
-          : "it closed its output";
+          ? "the program exited with code " + from.exitValue() + " and printed nothing"
+          : "the program closed its output";
     }
 
     private String hear(Process from, long began) throws InterruptedException {
@@ -236,7 +238,11 @@ final class ConntrackEvents {
     }
 
     private void failed(String end) {
-      String text = tool + " does not run, so new clients are seen by polling: " + end;
+      String text =
+          tool
+              + " is not running, so new clients are detected only by the periodic scan of the"
+              + " xt_recent tables: "
+              + end;
       if (!text.equals(failure)) {
         failure = text;
         log.warn(text);
@@ -280,7 +286,8 @@ final class ConntrackEvents {
 
     private static void say(boolean allGone) {
       if (!allGone) {
-        log.warn("a conntrack tool was killed, and something that it started still runs");
+        log.warn(
+            "The conntrack program was killed, but one of its child processes is still running.");
       }
     }
   }

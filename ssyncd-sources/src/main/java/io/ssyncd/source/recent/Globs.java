@@ -32,7 +32,7 @@ final class Globs {
     try {
       return FileSystems.getDefault().getPathMatcher("glob:" + glob);
     } catch (PatternSyntaxException e) {
-      throw new IllegalArgumentException("no glob of table names: " + glob, e);
+      throw new IllegalArgumentException("invalid glob pattern for table names: " + glob, e);
     }
   }
 }

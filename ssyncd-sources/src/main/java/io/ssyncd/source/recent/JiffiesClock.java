@@ -132,15 +132,17 @@ public final class JiffiesClock {
       }
     }
     throw new IOException(
-        "jiffies cannot be translated into times; tried "
+        "cannot read the kernel's jiffies counter, so the ages of xt_recent entries are unknown;"
+            + " tried "
             + String.join("; ", failures)
-            + (readers.size() == 1 ? "; no scratch table is configured" : ""));
+            + (readers.size() == 1 ? "; recent.scratch-table is not set" : ""));
   }
 
   /** An interrupt closes the reader's channel, which says nothing about the kernel's clock. */
   private static void throwIfInterrupted(IOException failure) throws InterruptedException {
     if (Thread.interrupted()) {
-      InterruptedException interrupted = new InterruptedException("while jiffies were read");
+      InterruptedException interrupted =
+          new InterruptedException("interrupted while reading the jiffies counter");
       interrupted.initCause(failure);
       throw interrupted;
     }
@@ -148,10 +150,15 @@ public final class JiffiesClock {
 
   /** Once: a clock that jumps all the time is counted, and must not fill the log. */
   private void tell(Calibration made) {
-    String text = "jiffies are told by " + made.reader.name() + ": a tick is " + made.tick + " ns";
+    String text =
+        "Reading the kernel's jiffies counter from "
+            + made.reader.name()
+            + ". One tick is "
+            + made.tick
+            + " ns";
     if (!text.equals(told)) {
       told = text;
-      log.info("{}, the offset good to {} ns", text, made.errorNanos);
+      log.info("{}, and the clock offset is accurate to {} ns.", text, made.errorNanos);
     }
   }
 
@@ -169,7 +176,7 @@ public final class JiffiesClock {
     for (int i = 0; i < READINGS; i++) {
       LockSupport.parkNanos(pause);
       if (Thread.interrupted()) {
-        throw new InterruptedException("while jiffies were measured");
+        throw new InterruptedException("interrupted while calibrating the jiffies counter");
       }
       long asked = System.nanoTime();
       JiffiesReader.Reading next = reader.read();
@@ -196,7 +203,7 @@ public final class JiffiesClock {
       throws IOException, InterruptedException {
     while (reader.read().jiffies() == first.jiffies()) {
       if (System.nanoTime() - first.nanos() > STILL_NANOS) {
-        throw new IOException("the jiffies stand still at " + first.jiffies());
+        throw new IOException("the jiffies counter does not advance from " + first.jiffies());
       }
       Thread.sleep(1);
     }
@@ -263,7 +270,11 @@ public final class JiffiesClock {
         return observedNanos - inTimeNanos < lateFor.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);
-        log.warn("jiffies are no longer told by {}: {}", reader.name(), e.toString());
+        log.warn(
+            "Cannot read the jiffies counter from {} any more, so the counter will be calibrated"
+                + " again: {}",
+            reader.name(),
+            e.toString());
         return false;
       }
     }

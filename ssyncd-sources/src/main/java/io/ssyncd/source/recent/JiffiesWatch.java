@@ -47,7 +47,8 @@ public final class JiffiesWatch implements AutoCloseable {
           long times = bugs.toSay(System.nanoTime());
           if (times > 0) {
             log.error(
-                "the jiffies were not read, with an unexpected error, {} times since this was said",
+                "Unexpected error while reading the kernel's jiffies counter ({} occurrences since"
+                    + " the last report).",
                 times,
                 e);
           }

@@ -144,7 +144,10 @@ public final class KernelTables {
       try {
         table.letGo();
       } catch (IOException e) {
-        log.warn("the file of table {} was not closed: {}", table.name(), e.toString());
+        log.warn(
+            "Cannot close the /proc file of the xt_recent table {}: {}",
+            table.name(),
+            e.toString());
       } finally {
         table.lock().unlock();
       }
@@ -227,7 +230,7 @@ public final class KernelTables {
     @Override
     public void malformed(MalformedRow row) {
       if (malformed++ == 0 && mayTell(System.nanoTime())) {
-        log.warn("a row of xt_recent cannot be read: {}", row);
+        log.warn("Skipping an xt_recent entry that cannot be parsed: {}", row);
       }
       handler.malformed(row);
     }

@@ -48,7 +48,11 @@ public final class ProcTables implements TableFiles {
       for (Path file : files) {
         if (names.size() == MAX_TABLES) {
           if (!truncated.getAndSet(true)) {
-            log.warn("{} holds more than {} tables; the rest is not seen", directory, MAX_TABLES);
+            log.warn(
+                "{} contains more than {} xt_recent tables. The tables beyond that limit are not"
+                    + " replicated.",
+                directory,
+                MAX_TABLES);
           }
           break;
         }

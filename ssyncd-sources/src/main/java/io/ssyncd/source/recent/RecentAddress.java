@@ -22,7 +22,7 @@ public record RecentAddress(boolean v6, long high, long low) {
       case 16 -> new RecentAddress(true, bytes.getLong(), bytes.getLong());
       default ->
           throw new IllegalArgumentException(
-              "an address has 4 or 16 bytes, not " + address.length());
+              "an IP address must have 4 or 16 bytes, not " + address.length());
     };
   }
 

@@ -37,7 +37,7 @@ public record RecentConfig(
     tables.forEach(Globs::compile);
     if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
-          "an interval is 10 ms to 1 min, not " + interval.toMillis() + " ms");
+          "the interval must be between 10 ms and 1 min, not " + interval.toMillis() + " ms");
     }
   }
 

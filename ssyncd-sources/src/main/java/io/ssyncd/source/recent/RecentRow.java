@@ -25,7 +25,7 @@ public final class RecentRow {
   /** A row of these stamps, oldest first. */
   public static RecentRow of(RecentAddress address, int ttl, long... stamps) {
     if (stamps.length == 0) {
-      throw new IllegalArgumentException("a row has a stamp at least");
+      throw new IllegalArgumentException("an xt_recent entry must have at least one timestamp");
     }
     return new RecentRow(address, ttl, stamps.clone());
   }
@@ -75,6 +75,6 @@ public final class RecentRow {
 
   @Override
   public String toString() {
-    return address + " ttl " + ttl + " with " + stamps.length + " stamps";
+    return address + " ttl " + ttl + " with " + stamps.length + " timestamps";
   }
 }

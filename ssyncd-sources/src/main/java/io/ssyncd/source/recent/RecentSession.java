@@ -109,8 +109,8 @@ final class RecentSession implements Runnable {
 
   @Override
   public void run() {
-    String activity = reporter.isStandby() ? "collecting in standby mode" : "ingesting";
-    log.info("{} from {}", activity, tables.files());
+    String activity = reporter.isStandby() ? "in standby mode" : "for changes to replicate";
+    log.info("Started scanning the xt_recent tables in {} {}.", tables.files(), activity);
     health.clear(WarningCatalogue.TABLE_EMPTIED.code());
     health.clear("deletions");
     try {
@@ -121,10 +121,10 @@ final class RecentSession implements Runnable {
         guardedRound();
       }
     } catch (InterruptedException e) {
-      log.warn("the source of recent entries was interrupted, and ends");
+      log.warn("The thread that scans the xt_recent tables was interrupted and exits.");
       Thread.currentThread().interrupt();
     }
-    log.info("no longer {} from {}", activity, tables.files());
+    log.info("Stopped scanning the xt_recent tables in {} {}.", tables.files(), activity);
   }
 
   private long pause(long now) {
@@ -154,8 +154,11 @@ final class RecentSession implements Runnable {
     } catch (RuntimeException e) {
       failed = true;
       if (health.warn(
-          WarningCatalogue.RECENT_FAILURE.code(), "", "reading the tables failed: " + e)) {
-        log.error("reading the tables failed", e);
+          WarningCatalogue.RECENT_FAILURE.code(),
+          "",
+          "Unexpected error while scanning the xt_recent tables. The scan will be retried: " + e)) {
+        log.error(
+            "Unexpected error while scanning the xt_recent tables. The scan will be retried.", e);
       }
     }
   }
@@ -275,8 +278,14 @@ final class RecentSession implements Runnable {
       if (health.warn(
           WarningCatalogue.TABLE_UNREADABLE.code(),
           name,
-          "table " + name + " cannot be read: " + e)) {
-        log.warn("table {} cannot be read: {}", name, e.toString());
+          "Cannot read the xt_recent table "
+              + name
+              + ", so its changes are not replicated: "
+              + e)) {
+        log.warn(
+            "Cannot read the xt_recent table {}, so its changes are not replicated: {}",
+            name,
+            e.toString());
       }
     } finally {
       table.lock().unlock();
@@ -305,7 +314,7 @@ final class RecentSession implements Runnable {
       return changed;
     } catch (IOException e) {
       if (health.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", e.toString())) {
-        log.warn("changes of recent entries cannot be reported: {}", e.toString());
+        log.warn("Changes to xt_recent entries cannot be replicated: {}", e.toString());
       }
       return false;
     }
@@ -318,11 +327,11 @@ final class RecentSession implements Runnable {
     TableChanges.delete(table, before, reporter);
     if (rows > before.size()) {
       String text =
-          "table "
+          "The xt_recent table "
               + table.name()
-              + " was made anew, without its "
+              + " was re-created and lost "
               + (rows - before.size())
-              + " entries; they are written back";
+              + " entries. Restoring them from the replicated state.";
       log.warn(text);
       health.warn(WarningCatalogue.TABLE_EMPTIED.code(), table.name(), text);
       writeBackWanted = true;

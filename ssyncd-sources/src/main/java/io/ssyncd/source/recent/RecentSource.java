@@ -115,36 +115,47 @@ public final class RecentSource implements SessionSource {
                 all.add(
                     Figure.gauge(
                         "jiffies_error_seconds",
-                        "How far off a translation of jiffies may be, besides a tick.",
+                        "Maximum error when jiffies are converted to wall-clock time, in addition"
+                            + " to one tick.",
                         nanos / 1e9)));
     all.add(
         Figure.counter(
             "jiffies_calibrations",
-            "How often it was measured when jiffies began: more than once after a clock jumped.",
+            "Number of calibrations of the jiffies counter against the system clock. More than one"
+                + " indicates a clock jump.",
             clock.calibrations()));
     all.add(
         Figure.gauge(
-            "conntrack_running", "1 if new flows are heard of.", newFlows.running() ? 1 : 0));
+            "conntrack_running",
+            "1 if the conntrack program that reports new flows is running, otherwise 0.",
+            newFlows.running() ? 1 : 0));
     all.add(
         Figure.counter(
-            "conntrack_hints", "How often new flows were a reason to look.", newFlows.hints()));
+            "conntrack_hints",
+            "Number of times that conntrack events requested an early scan of the xt_recent"
+                + " tables.",
+            newFlows.hints()));
     all.add(
         Figure.counter(
-            "conntrack_restarts", "How often the conntrack tool ended.", newFlows.restarts()));
+            "conntrack_restarts",
+            "Number of times that the conntrack program exited unexpectedly or failed to start.",
+            newFlows.restarts()));
     RecentSession current = session;
     PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.pace();
     all.add(
         Figure.counter(
-            "recent_looks", "How often a table was read to collect from it.", health.looks()));
+            "recent_looks",
+            "Number of scans of xt_recent tables for changes to replicate.",
+            health.looks()));
     all.add(
         Figure.gauge(
             "recent_look_seconds",
-            "Processor time that reading the dearest table takes.",
+            "CPU time for one scan of the most expensive xt_recent table.",
             pace.costNanos() / 1e9));
     all.add(
         Figure.gauge(
             "recent_pause_seconds",
-            "From one reading of the dearest table to the next.",
+            "Interval between two scans of the most expensive xt_recent table.",
             pace.pauseNanos() / 1e9));
     return all;
   }

@@ -74,7 +74,7 @@ public final class RecentTableParser {
     keep(bytes, at, end - at);
     if (length > MAX_ROW_BYTES) {
       if (!skipping) {
-        malformed(0, "a row of more than " + MAX_ROW_BYTES + " bytes");
+        malformed(0, "the line is longer than " + MAX_ROW_BYTES + " bytes");
       }
       skipping = true;
       offset += length;
@@ -93,7 +93,7 @@ public final class RecentTableParser {
   /** Says that the table's text has ended. */
   public void end() {
     if (length > 0 && !skipping) {
-      malformed(length, "the text ends within a row");
+      malformed(length, "the file ends in the middle of a line");
     }
     length = 0;
   }
@@ -108,7 +108,7 @@ public final class RecentTableParser {
       skipping = false;
     } else if (line > MAX_ROWS) {
       if (line == MAX_ROWS + 1L) {
-        malformed(0, "more than " + MAX_ROWS + " rows; the rest is not looked at");
+        malformed(0, "the table has more than " + MAX_ROWS + " entries; the rest is ignored");
       }
     } else {
       cursor.reset(bytes, from, to);
@@ -133,23 +133,23 @@ public final class RecentTableParser {
   private @org.jspecify.annotations.Nullable String parse() {
     row.clear();
     if (!cursor.word(SRC)) {
-      return "a row begins with src=";
+      return "the line does not begin with src=";
     }
     RecentAddress address = cursor.address();
     if (address == null) {
-      return "no address";
+      return "expected an IP address";
     }
     row.address = address;
     if (!cursor.word(TTL) || !cursor.number() || cursor.value < 0 || cursor.value > 255) {
-      return "no ttl: of 0 to 255";
+      return "expected ttl: with a value from 0 to 255";
     }
     row.ttl = (int) cursor.value;
     if (!cursor.word(LAST_SEEN) || !cursor.number()) {
-      return "no last_seen:";
+      return "expected last_seen: with a number";
     }
     long lastSeen = cursor.value;
     if (!cursor.word(OLDEST) || !cursor.number() || cursor.value < 0 || cursor.value > 65_536) {
-      return "no oldest_pkt: of 0 to 65536";
+      return "expected oldest_pkt: with a value from 0 to 65536";
     }
     int index = (int) cursor.value;
     return stamps(index, lastSeen);
@@ -159,15 +159,15 @@ public final class RecentTableParser {
     byte[] separator = SPACE;
     do {
       if (!cursor.word(separator) || !cursor.number()) {
-        return "a stamp is missing or is no number of 64 bits";
+        return "a timestamp is missing or is not a 64-bit number";
       }
       if (!row.add(cursor.value)) {
-        return "more than " + (RowView.MAX_STAMPS - 1) + " stamps";
+        return "the entry has more than " + (RowView.MAX_STAMPS - 1) + " timestamps";
       }
       separator = COMMA;
     } while (!cursor.ended());
     if (index > row.stamps()) {
-      return "oldest_pkt: " + index + " of " + row.stamps() + " stamps";
+      return "oldest_pkt is " + index + ", but the entry has only " + row.stamps() + " timestamps";
     }
     row.order(index, lastSeen);
     return null;

@@ -43,7 +43,8 @@ final class ScratchTable implements JiffiesReader {
     long after = System.nanoTime();
     Long jiffies = lastSeen.jiffies;
     if (jiffies == null) {
-      throw new IOException("table " + table + " does not hold what was written to it");
+      throw new IOException(
+          "the scratch table " + table + " does not contain the test entry that was just written");
     }
     return new Reading(after, jiffies);
   }

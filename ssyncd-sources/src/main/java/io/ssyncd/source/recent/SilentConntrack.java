@@ -54,13 +54,17 @@ final class SilentConntrack {
       if (isOff()) {
         warn("net.netfilter.nf_conntrack_events is 0");
       } else if (clients == CLIENTS && now - since >= NANOS) {
-        warn("no rule uses conntrack here, or their packets are dropped");
+        warn("no rule on this host uses conntrack, or the clients' packets are dropped");
       }
     }
   }
 
   private void warn(String why) {
-    String text = "conntrack tells of no new client, so they are seen by polling alone: " + why;
+    String text =
+        "conntrack reports no new flows, so new clients are detected only by the periodic scan of"
+            + " the xt_recent tables. Likely cause: "
+            + why
+            + ".";
     if (health.warn(CODE, "", text)) {
       log.warn(text);
     }
@@ -70,7 +74,7 @@ final class SilentConntrack {
     try {
       return Files.exists(onOff) && Files.readString(onOff).strip().equals("0");
     } catch (IOException e) {
-      log.debug("{} cannot be read: {}", onOff, e.toString());
+      log.debug("Cannot read {}: {}", onOff, e.toString());
       return false;
     }
   }

@@ -19,7 +19,8 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
   public TablePolicy {
     Globs.compile(tables);
     if (persistence.isPresent() && persistence.get().compareTo(Duration.ZERO) <= 0) {
-      throw new IllegalArgumentException("a persistence is longer than nothing: " + tables);
+      throw new IllegalArgumentException(
+          "the persistence time (seconds) must be positive for the tables " + tables);
     }
   }
 

@@ -87,7 +87,8 @@ final class TablePresence {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
-      String text = "no tables can be read, xt_recent may not be loaded: " + e;
+      String text =
+          "Cannot list the xt_recent tables. Check that the xt_recent module is loaded: " + e;
       if (health.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", text)) {
         log.warn(text);
       }
@@ -115,10 +116,16 @@ final class TablePresence {
         int rows = table.knownRows();
         List<RecentAddress> before = table.lost();
         TableChanges.delete(table, before, reporter);
-        log.warn("table {} is gone; {} entries stay in the cluster", name, rows - before.size());
+        log.warn(
+            "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
+            name,
+            rows - before.size());
         table.letGo();
       } catch (IOException e) {
-        log.warn("the file of table {}, which is gone, was not closed: {}", name, e.toString());
+        log.warn(
+            "Cannot close the /proc file of the removed xt_recent table {}: {}",
+            name,
+            e.toString());
       } finally {
         table.lock().unlock();
       }
@@ -129,7 +136,10 @@ final class TablePresence {
   private void appear(String name) {
     if (present.add(name) && !first) {
       int held = reporter.table().counts().getOrDefault(Scope.table(name), 0);
-      log.info("table {} is there now; the cluster holds {} entries of it", name, held);
+      log.info(
+          "The xt_recent table {} has appeared. The replicated state has {} entries for it.",
+          name,
+          held);
       cameBack |= held > 0;
     }
   }
@@ -149,11 +159,11 @@ final class TablePresence {
                 health.warn(
                     WarningCatalogue.TABLE_MISSING.code(),
                     name,
-                    "no rule names table "
+                    "The xt_recent table "
                         + name
-                        + "; its "
+                        + " does not exist, because no iptables rule names it. Its "
                         + count
-                        + " entries stay in the cluster");
+                        + " entries stay in the replicated state.");
               }
             });
   }

@@ -70,8 +70,8 @@ final class TableReading implements RowHandler {
     }
     String text =
         String.format(
-            "table %s has entries of more than %d hits: the cluster keeps the newest %d, too few"
-                + " for a rule that wants more when another member leads",
+            "The xt_recent table %s has entries with more than %d hits. Only the newest %d hits are"
+                + " replicated, so a rule with a higher --hitcount may not match after a failover.",
             table.name(), most, most);
     if (health.warn(HITS, table.name(), text)) {
       log.warn(text);

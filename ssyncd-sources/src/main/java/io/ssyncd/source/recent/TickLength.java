@@ -46,7 +46,9 @@ final class TickLength {
         .orElseThrow(
             () ->
                 new IOException(
-                    "jiffies run at " + Math.round(measured) + " Hz, which is no kernel's rate"));
+                    "the jiffies counter runs at "
+                        + Math.round(measured)
+                        + " Hz, which is not a known kernel tick rate"));
   }
 
   private static OptionalLong snap(double measured, double slack) {

@@ -78,10 +78,11 @@ final class TimerList implements JiffiesReader {
     Long count = jiffies;
     if (at == null || count == null) {
       throw new IOException(
-          file
-              + " does not tell the jiffies: "
+          "cannot find the jiffies counter in "
+              + file
+              + ": "
               + (at == null ? "no \"now at\"" : "no \"jiffies:\"")
-              + " in "
+              + " line in "
               + total
               + " bytes");
     }
@@ -122,7 +123,7 @@ final class TimerList implements JiffiesReader {
     RowCursor cursor = new RowCursor();
     cursor.reset(digits, 0, digits.length);
     if (!cursor.number()) {
-      throw new IOException(file + " holds no number: " + text);
+      throw new IOException("expected a number in this line of " + file + ": " + text);
     }
     return cursor.value;
   }

@@ -49,7 +49,7 @@ public record XtRecentModule(
     try {
       return text.isEmpty() ? OptionalInt.empty() : OptionalInt.of(Integer.parseInt(text));
     } catch (NumberFormatException e) {
-      log.warn("{} holds no number: {}", file, e.getMessage());
+      log.warn("Ignoring the module parameter {}, which is not a number: {}", file, e.getMessage());
       return OptionalInt.empty();
     }
   }
@@ -58,7 +58,7 @@ public record XtRecentModule(
     try {
       return Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1).strip() : "";
     } catch (IOException e) {
-      log.warn("cannot read {}: {}", file, e.toString());
+      log.warn("Cannot read the module information in {}: {}", file, e.toString());
       return "";
     }
   }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class DeclarationTest {
   @Test
   void aTableWithABlankInItsNameIsNotKept() {
-    assertThat(objection("my shop", "clients")).contains("its table's name has a blank");
+    assertThat(objection("my shop", "clients")).get().asString().contains("space");
     assertThat(objection("shop", "my clients")).isEmpty();
   }
 

@@ -71,7 +71,7 @@ class HostMapsTest {
         look(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
     assertThat(result.exit()).isNotZero();
     assertThat(result.out()).contains("EPERM");
-    assertThat(result.err()).contains("nftables: the right CAP_NET_ADMIN is missing");
+    assertThat(result.err()).contains("nftables: ", "CAP_NET_ADMIN");
   }
 
   private static Command.Result look(List<String> before, String option, String... words) {

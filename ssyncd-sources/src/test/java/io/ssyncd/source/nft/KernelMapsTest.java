@@ -170,17 +170,17 @@ class KernelMapsTest {
               "",
               "",
               "",
-              "it has no timeout",
-              "its keys are intervals",
-              "it is constant",
-              "its data are verdicts",
-              "its data are objects",
-              "the type of its data is none that is kept",
-              "the type of its keys is none that is kept",
-              "its elements have a limit each",
-              "its elements have a quota each",
+              "the map is declared without a timeout",
+              "the map's keys are intervals",
+              "the map is declared constant",
+              "the map's values are verdicts",
+              "the map's values are stateful objects",
+              "the type of the map's values is not supported",
+              "the type of the map's keys is not supported",
+              "each element of the map has its own limit",
+              "each element of the map has its own quota",
               "",
-              "its name is longer than 255 bytes");
+              "the map's name is longer than 255 bytes");
       for (MapShape each : all) {
         assertThat(maps.find(each.name())).contains(each);
       }

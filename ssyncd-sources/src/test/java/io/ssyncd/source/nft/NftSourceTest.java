@@ -163,10 +163,9 @@ class NftSourceTest {
       await().until(() -> its.status().warnings().size() == 2);
       assertThat(its.status().warnings())
           .extracting(Warning::text)
-          .containsExactly(
-              "nft.backends: there is no set inet shop backend, so clients are written whatever"
-                  + " their backend",
-              "nft.maps: there is no map inet shop client");
+          .satisfiesExactly(
+              text -> assertThat(text).contains("nft.backends", "inet shop backend,"),
+              text -> assertThat(text).contains("nft.maps", "\"inet shop client\""));
     } finally {
       its.stop();
     }

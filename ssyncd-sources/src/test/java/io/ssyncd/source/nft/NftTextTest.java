@@ -44,7 +44,7 @@ class NftTextTest {
       assertThatThrownBy(
               () -> new ElementText(MAP).read("\t\telements = { " + element + " }", 0, found::add))
           .isInstanceOf(IOException.class)
-          .hasMessageStartingWith("nft wrote no ipv4_addr: ");
+          .hasMessageContaining("type ipv4_addr: [private] ");
     }
     assertThat(found).isEmpty();
   }

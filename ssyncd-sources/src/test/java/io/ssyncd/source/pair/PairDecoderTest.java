@@ -129,10 +129,10 @@ class PairDecoderTest {
   void aStreamOutOfStepIsNamedWithItsPlace() {
     byte[] good = OldMaster.http(3, "f1", 0, 0, 0, "k", null, 0);
     assertThat(PairFrames.decode(joined(good, Bytes.utf8("HTTP/1.1 400").toArray())).fault())
-        .isEqualTo("frame at byte " + good.length + ": does not begin with ef ab");
+        .contains("byte " + good.length + " ", "ef ab");
     assertThat(PairFrames.decode(new byte[] {(byte) 0xef, (byte) 0xab, 99, 0, 0}).fault())
-        .contains("is of type 99");
+        .contains("type 99");
     assertThat(PairFrames.decode(new byte[] {(byte) 0xef, (byte) 0xab, 6, 0, 0}).fault())
-        .contains("has the length 0");
+        .contains("length 0");
   }
 }

@@ -21,68 +21,80 @@ class FarmConfigFaultsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "End | 1: End outside of a block",
-        "ListenHTTP;Address ::1;Port 1;End;End | 5: End outside of a block",
-        "BackEnd | 1: BackEnd outside of a block",
-        "session | 1: session outside of a block",
-        "Redirect \"http://x\" | 1: Redirect outside of a block",
-        "ListenHTTP | 1: ListenHTTP has no End",
-        "ListenHTTP;Address ::1;Port 1 | 1: ListenHTTP has no End",
-        "ListenHTTP x | 1: ListenHTTP takes nothing behind it",
-        "ListenHTTPS;End | 1: ListenHTTPS has no Address",
-        "ListenHTTP;Address ::1;End | 1: ListenHTTP has no Port",
-        "ListenHTTP;Address a b | 2: Address takes one word",
-        "ListenHTTP;Address | 2: Address takes one word",
-        "ListenHTTP;Port 0 | 2: Port is 1 to 65535",
-        "ListenHTTP;Port 080 | 2: Port is 1 to 65535",
-        "ListenHTTP;Port http | 2: Port takes a number",
-        "ListenHTTP;ListenHTTP | 2: ListenHTTP inside the ListenHTTP of line 1",
-        "ListenHTTP;BackEnd | 2: BackEnd inside the ListenHTTP of line 1",
-        "ListenHTTP;Service;Service | 3: Service inside the Service of line 2",
-        "ListenHTTP;Service;ListenHTTPS | 3: ListenHTTPS inside the Service of line 2",
-        "Service;End;End | 3: End outside of a block",
-        "Service x | 1: Service takes a text in double quotes",
-        "Service \"\" | 1: Service takes a text in double quotes",
-        "Service \"x | 1: Service takes a text in double quotes",
-        "Service;End # of service | 2: End takes nothing behind it",
-        "Service;BackEnd;Port 1;End | 2: BackEnd has no Address",
-        "Service;BackEnd;Address 10.0.0.1;End | 2: BackEnd has no Port",
-        "Service;BackEnd;Address app;End | 2: BackEnd has no Port",
-        "Service;Emergency;End | 2: Emergency has no Address",
-        "Service;BackEnd;Disabled yes | 3: Disabled takes a number",
-        "Service;BackEnd;Disabled 2 | 3: Disabled is 0 to 1",
-        "Service;BackEnd;Disabled | 3: Disabled takes a number",
-        "Service;BackEnd;Port 65536 | 3: Port is 1 to 65535",
-        "Service;BackEnd;Port +1 | 3: Port is 1 to 65535",
-        "Service;BackEnd;Port 99999999999 | 3: Port takes a number",
-        "Service;BackEnd;BackEnd | 3: BackEnd inside the BackEnd of line 2",
-        "Service;BackEnd;Address ::1;Port 1;Session | 5: Session inside the BackEnd of line 2",
-        "Service;BackEnd;Redirect \"http://x\" | 3: Redirect inside the BackEnd of line 2",
-        "Service;OrURLs;URL \"a\";BackEnd | 4: BackEnd inside the OrURLs of line 2",
-        "Service;OrURLs;URL \"a\" | 2: OrURLs has no End",
-        "Service;Redirect http://x | 2: Redirect takes a text in double quotes",
-        "Service;RedirectAppend 301 | 2: RedirectAppend takes a text in double quotes",
-        "Service;Session;End | 2: Session has no Type",
-        "Service;Session;Type IP;End | 2: Session has no TTL",
-        "Service;Session;TTL 9;End | 2: Session has no Type",
-        "Service;Session;Type COOKIE;TTL 9;End | 2: Session has no ID",
-        "Service;Session;Type MAGIC | 3: Type is IP, COOKIE, URL, PARM, BASIC or HEADER",
-        "Service;Session;Type NONE | 3: Type is IP, COOKIE, URL, PARM, BASIC or HEADER",
-        "Service;Session;Type | 3: Type is IP, COOKIE, URL, PARM, BASIC or HEADER",
-        "Service;Session;Type IP;Type IP | 4: a second Type in the Session of line 2",
-        "Service;Session;Type IP;TTL 0 | 4: TTL is not 0",
-        "Service;Session;Type IP;TTL soon | 4: TTL takes a number",
-        "Service;Session;Type IP;TTL 4294967296 | 4: TTL takes a number",
-        "Service;Session;Type IP;ID \"x\" | 4: ID without a Type COOKIE, URL or HEADER before it",
-        "Service;Session;Type URL;ID x | 4: ID takes a text in double quotes",
-        "Service;Session;Type IP;TTL 9;End;Session | 6: a second Session in the Service of line 1",
-        "Service;Session;Type IP;TTL 9;Service | 5: Service inside the Session of line 2",
-        "Service;Session IP 300 | 2: Session takes nothing behind it",
+        "End | 1: End is not allowed outside a block",
+        "ListenHTTP;Address ::1;Port 1;End;End | 5: End is not allowed outside a block",
+        "BackEnd | 1: BackEnd is not allowed outside a block",
+        "session | 1: session is not allowed outside a block",
+        "Redirect \"http://x\" | 1: Redirect is not allowed outside a block",
+        "ListenHTTP | 1: the ListenHTTP block has no End",
+        "ListenHTTP;Address ::1;Port 1 | 1: the ListenHTTP block has no End",
+        "ListenHTTP x | 1: ListenHTTP takes no argument",
+        "ListenHTTPS;End | 1: the ListenHTTPS block has no Address",
+        "ListenHTTP;Address ::1;End | 1: the ListenHTTP block has no Port",
+        "ListenHTTP;Address a b | 2: Address must be followed by exactly one word",
+        "ListenHTTP;Address | 2: Address must be followed by exactly one word",
+        "ListenHTTP;Port 0 | 2: Port must be between 1 and 65535",
+        "ListenHTTP;Port 080 | 2: Port must be between 1 and 65535",
+        "ListenHTTP;Port http | 2: Port must be followed by a number",
+        "ListenHTTP;ListenHTTP | 2: ListenHTTP is not allowed inside the ListenHTTP block that"
+            + " starts on line 1",
+        "ListenHTTP;BackEnd | 2: BackEnd is not allowed inside the ListenHTTP block that starts on"
+            + " line 1",
+        "ListenHTTP;Service;Service | 3: Service is not allowed inside the Service block that"
+            + " starts on line 2",
+        "ListenHTTP;Service;ListenHTTPS | 3: ListenHTTPS is not allowed inside the Service block"
+            + " that starts on line 2",
+        "Service;End;End | 3: End is not allowed outside a block",
+        "Service x | 1: Service must be followed by a string in double quotes",
+        "Service \"\" | 1: Service must be followed by a string in double quotes",
+        "Service \"x | 1: Service must be followed by a string in double quotes",
+        "Service;End # of service | 2: End takes no argument",
+        "Service;BackEnd;Port 1;End | 2: the BackEnd block has no Address",
+        "Service;BackEnd;Address 10.0.0.1;End | 2: the BackEnd block has no Port",
+        "Service;BackEnd;Address app;End | 2: the BackEnd block has no Port",
+        "Service;Emergency;End | 2: the Emergency block has no Address",
+        "Service;BackEnd;Disabled yes | 3: Disabled must be followed by a number",
+        "Service;BackEnd;Disabled 2 | 3: Disabled must be between 0 and 1",
+        "Service;BackEnd;Disabled | 3: Disabled must be followed by a number",
+        "Service;BackEnd;Port 65536 | 3: Port must be between 1 and 65535",
+        "Service;BackEnd;Port +1 | 3: Port must be between 1 and 65535",
+        "Service;BackEnd;Port 99999999999 | 3: Port must be followed by a number",
+        "Service;BackEnd;BackEnd | 3: BackEnd is not allowed inside the BackEnd block that starts"
+            + " on line 2",
+        "Service;BackEnd;Address ::1;Port 1;Session | 5: Session is not allowed inside the BackEnd"
+            + " block that starts on line 2",
+        "Service;BackEnd;Redirect \"http://x\" | 3: Redirect is not allowed inside the BackEnd"
+            + " block that starts on line 2",
+        "Service;OrURLs;URL \"a\";BackEnd | 4: BackEnd is not allowed inside the OrURLs block that"
+            + " starts on line 2",
+        "Service;OrURLs;URL \"a\" | 2: the OrURLs block has no End",
+        "Service;Redirect http://x | 2: Redirect must be followed by a string in double quotes",
+        "Service;RedirectAppend 301 | 2: RedirectAppend must be followed by a string in double"
+            + " quotes",
+        "Service;Session;End | 2: the Session block has no Type",
+        "Service;Session;Type IP;End | 2: the Session block has no TTL",
+        "Service;Session;TTL 9;End | 2: the Session block has no Type",
+        "Service;Session;Type COOKIE;TTL 9;End | 2: the Session block has no ID",
+        "Service;Session;Type MAGIC | 3: Type must be IP, COOKIE, URL, PARM, BASIC or HEADER",
+        "Service;Session;Type NONE | 3: Type must be IP, COOKIE, URL, PARM, BASIC or HEADER",
+        "Service;Session;Type | 3: Type must be IP, COOKIE, URL, PARM, BASIC or HEADER",
+        "Service;Session;Type IP;Type IP | 4: a second Type is not allowed in the Session block"
+            + " that starts on line 2",
+        "Service;Session;Type IP;TTL 0 | 4: TTL must not be 0",
+        "Service;Session;Type IP;TTL soon | 4: TTL must be followed by a number",
+        "Service;Session;Type IP;TTL 4294967296 | 4: TTL must be followed by a number",
+        "Service;Session;Type IP;ID \"x\" | 4: ID must come after Type COOKIE, URL or HEADER",
+        "Service;Session;Type URL;ID x | 4: ID must be followed by a string in double quotes",
+        "Service;Session;Type IP;TTL 9;End;Session | 6: a second Session is not allowed in the"
+            + " Service block that starts on line 1",
+        "Service;Session;Type IP;TTL 9;Service | 5: Service is not allowed inside the Session block"
+            + " that starts on line 2",
+        "Service;Session IP 300 | 2: Session takes no argument",
         "Name a/b | 1: a farm name is a file name, without a slash or a NUL: \"a/b\"",
-        "Include x.cfg | 1: Include takes a text in double quotes",
-        "Include \"absent.cfg\" | 1: DIR/absent.cfg cannot be read: there is no such file",
-        "Include \".\" | 1: DIR/. is no file that can be read",
-        "IncludeDir \"absent\" | 1: DIR/absent cannot be read: there is no such file",
+        "Include x.cfg | 1: Include must be followed by a string in double quotes",
+        "Include \"absent.cfg\" | 1: DIR/absent.cfg cannot be read: no such file or directory",
+        "Include \".\" | 1: DIR/. is not a regular file",
+        "IncludeDir \"absent\" | 1: DIR/absent cannot be read: no such file or directory",
       })
   void aFaultIsNamedWithFileAndLine(String lines, String what) throws Exception {
     Path bad = file("bad.cfg", lines.replace(';', '\n'));
@@ -98,7 +110,7 @@ class FarmConfigFaultsTest {
     Path main = file("main.cfg", "ListenHTTP\nInclude \"inc.cfg\"\n");
 
     assertThatThrownBy(() -> FarmConfig.read(main))
-        .hasMessage(included + ":3: Port takes a number");
+        .hasMessage(included + ":3: Port must be followed by a number");
   }
 
   @Test
@@ -107,10 +119,10 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(absent))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(absent + ": " + absent + " cannot be read: there is no such file");
+        .hasMessage(absent + ": " + absent + " cannot be read: no such file or directory");
     assertThatThrownBy(() -> FarmConfig.read(dir))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(dir + ": " + dir + " is no file that can be read");
+        .hasMessage(dir + ": " + dir + " is not a regular file");
   }
 
   @Test
@@ -131,7 +143,7 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(bad + ":2: has more than 4095 bytes");
+        .hasMessage(bad + ":2: the line is longer than 4095 bytes");
   }
 
   @Test
@@ -140,7 +152,7 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(bad + ":2: has a NUL byte");
+        .hasMessage(bad + ":2: the line contains a NUL byte");
   }
 
   /** An editor shows the same as of a clean file; Pound reads something else. */
@@ -153,11 +165,10 @@ class FarmConfigFaultsTest {
     Path old = file("mac.cfg", text.replace('\n', '\r'));
 
     assertThatThrownBy(() -> FarmConfig.read(wide))
-        .hasMessageStartingWith(wide + ": " + wide + " is in UTF-16, which Pound does not read");
+        .hasMessageStartingWith(wide + ": " + wide + " is encoded in UTF-16");
     assertThatThrownBy(() -> FarmConfig.read(marked))
         .hasMessageStartingWith(marked + ": " + marked + " begins with a byte-order mark");
-    assertThatThrownBy(() -> FarmConfig.read(old))
-        .hasMessageContaining(" has lines that end in a carriage return alone");
+    assertThatThrownBy(() -> FarmConfig.read(old)).hasMessageContaining("carriage return");
     assertThat(FarmConfig.read(file("one.cfg", "Name f1\r")).name()).isEqualTo("f1");
     assertThat(FarmConfig.read(file("latin1.cfg", "# f\u00fcr alle\nName f1")).name())
         .isEqualTo("f1");
@@ -171,14 +182,14 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(big))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(big + ": " + big + " has more than 4194304 bytes");
+        .hasMessage(big + ": " + big + " is larger than 4194304 bytes");
     assertThatThrownBy(() -> FarmConfig.read(parts))
         .isInstanceOf(FarmConfigException.class)
         .hasMessage(
             parts
                 + ":4: "
                 + dir.resolve("part.inc")
-                + " has more than 16777216 bytes with what is included before");
+                + " is larger than 16777216 bytes together with the files read before it");
   }
 
   @Test
@@ -194,13 +205,14 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(itself))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(itself + ":1: includes too much, or itself");
+        .hasMessage(itself + ":1: too many files are included, or a file includes itself");
     assertThatThrownBy(() -> FarmConfig.read(many))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(many + ":1000: includes too much, or itself");
+        .hasMessage(many + ":1000: too many files are included, or a file includes itself");
     assertThatThrownBy(() -> FarmConfig.read(directory))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(directory + ":1: " + dir.resolve("d") + " has more than 200 files");
+        .hasMessage(
+            directory + ":1: " + dir.resolve("d") + " contains more than 200 files to include");
   }
 
   private Path file(String name, String text) throws IOException {

@@ -182,10 +182,10 @@ class FarmConfigTest {
     assertThat(FarmConfig.read(shop, "shop").name()).isEqualTo("shop");
     assertThatThrownBy(() -> FarmConfig.read(shop, "f1"))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(shop + ": is of farm shop, not of f1");
+        .hasMessageContainingAll(shop + ": ", "\"shop\"", "named f1");
     assertThatThrownBy(() -> FarmConfig.read(nameless, "f1"))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(nameless + ": names no farm, not of f1");
+        .hasMessageContainingAll(nameless + ": ", "no Name", "named f1");
   }
 
   /** Pound counts all that follows to the name: so its socket is called, and the stand-in's. */
@@ -203,8 +203,7 @@ class FarmConfigTest {
     Path file = file("f1.cfg", "Name f1 # shop\n");
 
     assertThatThrownBy(() -> FarmConfig.read(file, "f1"))
-        .hasMessage(
-            file + ": is of farm f1 # shop, not of f1: Pound takes all of the line for its Name");
+        .hasMessageContainingAll(file + ": ", "\"f1 # shop\"", "comment");
   }
 
   @Test

@@ -131,21 +131,21 @@ class FrameDecoderTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "0  | 0xee | does not begin with ef ab",
-        "1  | 0x00 | does not begin with ef ab",
-        "2  | 4    | is of type 4",
-        "5  | 6    | has the action 6",
-        "5  | 20   | has the action 20",
-        "5  | 0xff | has the action 255",
-        "6  | 3    | is of another farm than f1",
-        "6  | 0    | is of another farm than f1",
-        "8  | 0x32 | is of another farm than f1",
+        "0  | 0xee | does not begin with the magic bytes ef ab",
+        "1  | 0x00 | does not begin with the magic bytes ef ab",
+        "2  | 4    | has the unknown type 4",
+        "5  | 6    | has the unknown action 6",
+        "5  | 20   | has the unknown action 20",
+        "5  | 0xff | has the unknown action 255",
+        "6  | 3    | belongs to a farm other than f1",
+        "6  | 0    | belongs to a farm other than f1",
+        "8  | 0x32 | belongs to a farm other than f1",
         "21 | 0    | has an empty key",
-        "23 | 0    | has a NUL in its key",
-        "25 | 0    | has an empty address",
-        "26 | 0    | has a NUL in its address",
-        "39 | 1    | has the last access 6090198112",
-        "42 | 0x80 | has the last access 9223372038650006624",
+        "23 | 0    | has a NUL byte in its key",
+        "25 | 0    | has an empty backend address",
+        "26 | 0    | has a NUL byte in its address",
+        "39 | 1    | has the invalid last-access time 6090198112",
+        "42 | 0x80 | has the invalid last-access time 9223372038650006624",
       })
   void whatPoundCannotHaveSentIsAFaultAtItsByte(int index, String value, String message) {
     byte[] good = Vectors.bytes("10");
@@ -157,7 +157,7 @@ class FrameDecoderTest {
 
     Frames.Decoded decoded = Frames.decode(stream);
 
-    assertThat(decoded.fault()).isEqualTo("frame at byte 43: " + message);
+    assertThat(decoded.fault()).isEqualTo("the frame at byte 43 " + message);
     assertThat(decoded.faultAt()).isEqualTo(43);
     assertThat(decoded.frames()).isEqualTo(Frames.CAPTURED.get("10"));
     assertThat(Frames.decode(stream, Frames.everywhere(stream))).isEqualTo(decoded);
@@ -185,13 +185,13 @@ class FrameDecoderTest {
   @Test
   void aWriteOfAnEmptyKeyIsNoFrame() {
     assertThat(Frames.decode(Vectors.bytes("34")).fault())
-        .isEqualTo("frame at byte 0: has an empty key");
+        .isEqualTo("the frame at byte 0 has an empty key");
   }
 
   @Test
   void theHelloOfTheOriginalsPairIsNoFrame() {
     assertThat(Frames.decode(Vectors.bytes("50")).fault())
-        .isEqualTo("frame at byte 0: is of type 8");
+        .isEqualTo("the frame at byte 0 has the unknown type 8");
   }
 
   @Test
@@ -203,7 +203,7 @@ class FrameDecoderTest {
         .isInstanceOf(MalformedFrameException.class);
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(Vectors.bytes("10")), frames::add))
         .isInstanceOf(MalformedFrameException.class)
-        .hasMessageStartingWith("frame at byte 0");
+        .hasMessageStartingWith("the frame at byte 0");
     assertThat(frames).isEmpty();
   }
 

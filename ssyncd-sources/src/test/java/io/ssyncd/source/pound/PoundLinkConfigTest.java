@@ -60,6 +60,6 @@ class PoundLinkConfigTest {
     assertThat(coarse.intervalMs(1_000)).isEqualTo(1_000);
     assertThat(coarse.intervalMs(0)).isEqualTo(600_000);
     assertThatThrownBy(() -> new Thinning(Duration.ofSeconds(1), 1, Duration.ofSeconds(5)))
-        .hasMessageContaining("2 or more, not 1");
+        .hasMessageContaining("2, not 1");
   }
 }

@@ -112,7 +112,7 @@ class PoundctlTest {
             "<!DOCTYPE pound SYSTEM \"file:///etc/passwd\">\n<pound>&x;</pound>\n")) {
       assertThatThrownBy(() -> read(output))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("its output")
+          .hasMessageContaining("poundctl output")
           .hasMessageNotContaining("secret");
     }
   }
@@ -122,7 +122,7 @@ class PoundctlTest {
     byte[] endless = "<session ".repeat(100_000).getBytes(StandardCharsets.US_ASCII);
     assertThatThrownBy(
             () -> PoundctlOutput.read(new ByteArrayInputStream(endless), 1 << 20, this::hear))
-        .hasMessageContaining("a line of more than");
+        .hasMessageContaining("a line longer than");
     byte[] longOne =
         ("<pound>\n" + "<queue size=\"0\"/>\n".repeat(100_000)).getBytes(StandardCharsets.US_ASCII);
     assertThatThrownBy(
@@ -155,7 +155,7 @@ class PoundctlTest {
     assertThatThrownBy(() -> failing.list(this::hear))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(directory.toString())
-        .hasMessageContaining("ended with 1: connect: No such file");
+        .hasMessageContaining("exited with code 1: connect: No such file");
     Poundctl none =
         new Poundctl(new PoundctlTool(Path.of("/none"), Path.of("/s"), Duration.ofSeconds(1)), 1);
     assertThatThrownBy(() -> none.list(this::hear))
@@ -163,14 +163,14 @@ class PoundctlTest {
         .hasMessageContaining("/none");
   }
 
-  /** It was called "ended with 141": what we did to it, and not why. */
+  /** It was called "exited with code 141": what we did to it, and not why. */
   @Test
   void aToolWhoseOutputWasGivenUpIsNotBlamedForItsEnd() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
     assertThatThrownBy(() -> endless.list(this::hear))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("its output")
-        .hasMessageNotContaining("ended with");
+        .hasMessageContaining("poundctl output")
+        .hasMessageNotContaining("exited with code");
   }
 
   /** It left its parent, and held the output open: it and a thread stayed for good. */
@@ -199,7 +199,7 @@ class PoundctlTest {
         directory.resolve("poundctl"), PosixFilePermissions.fromString("rwx---rwx"));
     assertThatThrownBy(() -> tool.list(this::hear))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("can be changed by everybody");
+        .hasMessageContaining("chmod o-w");
     assertThat(directory.resolve("run")).doesNotExist();
   }
 
@@ -211,7 +211,7 @@ class PoundctlTest {
         tool("sleep 600 & echo $! > " + directory + "/pid; wait", Duration.ofMillis(500));
     assertThatThrownBy(() -> hanging.list(this::hear))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("did not end within");
+        .hasMessageContaining("did not finish within");
     long pid = Long.parseLong(Files.readString(directory.resolve("pid")).strip());
     while (PeerProcess.running(pid).isPresent()) {
       Thread.onSpinWait();

@@ -32,12 +32,12 @@ class ProgramFileTest {
   void eachObjectionSaysWhatIsWrong() throws Exception {
     assertThat(ProgramFile.objection("hook").orElseThrow()).contains("absolute");
     assertThat(ProgramFile.objection("/no/such/hook").orElseThrow()).contains("does not exist");
-    assertThat(ProgramFile.objection(dir.toString()).orElseThrow()).contains("no file");
-    assertThat(ProgramFile.objection("/a\0b").orElseThrow()).contains("no path");
+    assertThat(ProgramFile.objection(dir.toString()).orElseThrow()).contains("not a regular file");
+    assertThat(ProgramFile.objection("/a\0b").orElseThrow()).contains("not a valid path");
     assertThat(ProgramFile.objection(file("rw-r--r--").toString()).orElseThrow())
         .contains("chmod +x");
     assertThat(ProgramFile.objection(file("rwxr-xrwx").toString()).orElseThrow())
-        .contains("everybody");
+        .contains("chmod o-w");
   }
 
   @Test

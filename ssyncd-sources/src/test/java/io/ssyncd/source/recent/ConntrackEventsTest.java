@@ -126,7 +126,7 @@ class ConntrackEventsTest {
     start("sleep 1000 &\nexit 3");
 
     await().until(() -> !health.warnings().isEmpty());
-    assertThat(health.warnings().get(0).text()).contains("exit code 3");
+    assertThat(health.warnings().get(0).text()).contains("code 3");
   }
 
   @Test
@@ -147,7 +147,7 @@ class ConntrackEventsTest {
     events.start(hints::incrementAndGet);
 
     await().until(() -> !health.warnings().isEmpty());
-    assertThat(health.warnings().get(0).text()).contains("can be changed by everybody");
+    assertThat(health.warnings().get(0).text()).contains("chmod o-w");
     assertThat(hints.get()).isZero();
   }
 

@@ -123,8 +123,7 @@ class ExpiryTest {
     await().until(() -> !holds("T", A));
     assertThat(holds("T", B)).isTrue();
     assertThat(source.status().warnings())
-        .anyMatch(
-            w -> w.code().equals("table-emptied") && w.text().contains("without its 2 entries"));
+        .anyMatch(w -> w.code().equals("table-emptied") && w.text().contains("lost 2 entries"));
   }
 
   @Test

@@ -204,12 +204,13 @@ class JiffiesClockTest {
     Path nonsense = Files.writeString(dir.resolve("nonsense"), "now at x nsecs\njiffies: 1\n");
 
     assertThatThrownBy(() -> new TimerList(empty).read()).hasMessageContaining("timer_list");
-    assertThatThrownBy(() -> new TimerList(nonsense).read()).hasMessageContaining("no number");
+    assertThatThrownBy(() -> new TimerList(nonsense).read())
+        .hasMessageContaining("expected a number");
     JiffiesClock clock = new JiffiesClock(List.of(new TimerList(empty)), JiffiesWidth.BITS_64);
     assertThatThrownBy(clock::moment)
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("jiffies cannot be translated")
-        .hasMessageContaining("no scratch table");
+        .hasMessageContaining("jiffies counter")
+        .hasMessageContaining("recent.scratch-table");
   }
 
   /** A copy of the file was believed, measured anew ten times a second, and said so in the log. */
@@ -225,7 +226,7 @@ class JiffiesClockTest {
     assertThatThrownBy(alone::moment)
         .isInstanceOf(IOException.class)
         .hasMessageContaining(copy.toString())
-        .hasMessageMatching("(?s).*(stand still at " + jiffies + "| 0 Hz).*");
+        .hasMessageMatching("(?s).*(does not advance from " + jiffies + "| 0 Hz).*");
     assertThat(alone.calibrations()).isZero();
     JiffiesMoment moment = new JiffiesClock(List.of(still, kernel), JiffiesWidth.BITS_64).moment();
     assertThat(kernel.read().jiffies() - moment.jiffies()).isNotNegative();

@@ -83,20 +83,20 @@ class RecentTableParserTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "nonsense|0|begins with src=",
-        "src=10.0.0 ttl: 1 last_seen: 1 oldest_pkt: 1 1|10|no address",
-        "src=10.0.0.256 ttl: 1 last_seen: 1 oldest_pkt: 1 1|14|no address",
-        "src=10.0.0.1x ttl: 1 last_seen: 1 oldest_pkt: 1 1|12|no address",
-        "src=fe80::1 ttl: 1 last_seen: 1 oldest_pkt: 1 1|4|no address",
+        "nonsense|0|src=",
+        "src=10.0.0 ttl: 1 last_seen: 1 oldest_pkt: 1 1|10|IP address",
+        "src=10.0.0.256 ttl: 1 last_seen: 1 oldest_pkt: 1 1|14|IP address",
+        "src=10.0.0.1x ttl: 1 last_seen: 1 oldest_pkt: 1 1|12|IP address",
+        "src=fe80::1 ttl: 1 last_seen: 1 oldest_pkt: 1 1|4|IP address",
         "src=fe80:0000:0000:0000:0000:0000:0000:000g ttl: 1 last_seen: 1 oldest_pkt: 1"
             + " 1|42|address",
         "src=10.0.0.1 ttl: 256 last_seen: 1 oldest_pkt: 1 1|21|ttl",
         "src=10.0.0.1 ttl: 1 last_seen:  oldest_pkt: 1 1|31|last_seen",
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 70000 1|51|oldest_pkt",
-        "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 3 1, 2|51|3 of 2 stamps",
+        "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 3 1, 2|51|only 2 timestamps",
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1|46|stamp is missing",
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 1,2|48|stamp is missing",
-        "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 18446744073709551616|66|64 bits",
+        "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 18446744073709551616|66|64-bit",
       })
   void aRowOfNonsenseIsNamedAndTheOthersGoOn(String nonsense, int column, String problem) {
     String good = Rows.print(Rows.v4(10, 0, 0, 9), 64, 5, 6);

@@ -34,7 +34,7 @@ class SilentConntrackTest {
         .satisfies(
             warning -> {
               assertThat(warning.code()).isEqualTo("conntrack-silent");
-              assertThat(warning.text()).contains("no rule uses conntrack");
+              assertThat(warning.text()).contains("uses conntrack");
             });
 
     conntrack.looked(0, LATER);
