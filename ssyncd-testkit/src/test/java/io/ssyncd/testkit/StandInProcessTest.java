@@ -22,7 +22,7 @@ class StandInProcessTest {
 
       Awaitility.await().until(() -> !pound.alive());
       assertThat(pound.exitStatus()).isEqualTo(Main.DEATH_STATUS);
-      assertThat(pound.log()).contains("dead: WRITE for service 9");
+      assertThat(pound.log()).containsPattern("dead: .*WRITE.* service 9");
       assertThatThrownBy(pound::count).isInstanceOf(IllegalStateException.class);
     }
   }

@@ -88,8 +88,8 @@ class FollowersKernelTest {
     assertThat(dry.path("planned"))
         .extracting(JsonNode::asText)
         .containsExactly(
-            "write 203.0.113.30: it is not there",
-            "leave 192.0.2.99: the cluster does not know it");
+            "write 203.0.113.30: the entry is missing from the kernel table",
+            "leave 192.0.2.99: the entry is not in the replicated state");
     follower.ctl("write", "recent").ok();
     JsonNode again = Reports.of(follower.ctl("-o", "json", "write", "recent", "T4").ok());
     assertThat(again.path("applied").asInt()).isZero();

@@ -56,7 +56,7 @@ class HookTest {
       assertThat(heard(leader)).startsWith("follower").containsSubsequence(PROMOTION);
       assertThat(leader.ctl("status").out().replaceAll("\\s+", " "))
           .contains("hooks.ingesting")
-          .contains("ended with 3");
+          .contains("code 3");
       assertThat(leader.output()).contains("no announcement");
       for (Member follower : cluster.followers()) {
         assertThat(heard(follower)).startsWith("follower").doesNotContain("ingesting");

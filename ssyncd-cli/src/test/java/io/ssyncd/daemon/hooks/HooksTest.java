@@ -198,7 +198,7 @@ class HooksTest {
         .satisfies(
             warning -> {
               assertThat(warning.code()).isEqualTo("hook-failed");
-              assertThat(warning.text()).contains("hooks.verified", broken.toString(), "with 1");
+              assertThat(warning.text()).contains("hooks.verified", broken.toString(), "code 1");
             });
 
     Files.createFile(dir.resolve("cured"));
@@ -316,7 +316,7 @@ class HooksTest {
     begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     awaitCount("verified", "not-started", 1);
     assertThat(said()).isEmpty();
-    assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("everybody"));
+    assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("chmod o-w"));
   }
 
   @Test

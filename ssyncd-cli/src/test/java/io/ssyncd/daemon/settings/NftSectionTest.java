@@ -60,24 +60,23 @@ class NftSectionTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "enabled = true | nft.maps is missing: nft.maps names no map that holds sessions, such as",
+        "enabled = true | nft.maps is missing: nft.maps must list the maps",
         "maps = [clients] | \"inet shop clients\", where FAMILY is ip, ip6, inet, arp, bridge or"
-            + " netdev; \"clients\" is none",
-        "maps = [\"inet6 shop clients\"] | \"inet6 shop clients\" is none",
+            + " netdev; \"clients\"",
+        "maps = [\"inet6 shop clients\"] | \"inet6 shop clients\" does not",
         "maps = [\"ip s m\"], conntrack = on | nft.conntrack must be one of [auto, off], not"
             + " \"on\"",
         "maps = [\"ip s m\"], refresh-percent = 0 | nft.refresh-percent must be between 1 and 50,"
             + " not 0",
-        "backends { \"ip s m\" = \"backends\" } | names the set of their backends by three words",
-        "backends { \"ip s m\" = \"ip s b*\" } | is one set, not a glob: \"ip s b*\"",
-        "from-recent { \"ip s m\" { tables = \"_s_0x*_t\", seconds = 9 } } | is a map that nft.maps"
-            + " leaves out",
+        "backends { \"ip s m\" = \"backends\" } | the backend set as FAMILY TABLE NAME",
+        "backends { \"ip s m\" = \"ip s b*\" } | one set, not a glob: \"ip s b*\"",
+        "from-recent { \"ip s m\" { tables = \"_s_0x*_t\", seconds = 9 } } | not in nft.maps",
         "maps = [\"ip s *\"], from-recent { \"ip s *\" { tables = \"_s_0x*_t\", seconds = 9 } } |"
-            + " is one map, not a glob",
+            + " one map, not a glob",
         "maps = [\"ip s m\"], from-recent { \"ip s m\" { tables = \"_s_*\", seconds = 9 } } |"
-            + " \"_s_*\" fits no such tables",
+            + " \"_s_*\" does not",
         "maps = [\"ip s m\"], from-recent { \"ip s m\" { tables = \"_s_0x*_t\" } } | seconds is"
-            + " missing: for how long",
+            + " missing",
         "maps = [\"ip s m\"], from-recents {} | did you mean from-recent?"
       })
   void whatIsWrongIsNamedWithWhatWouldBeRight(String section, String problem) {
@@ -91,13 +90,13 @@ class NftSectionTest {
   void whatIsNamedTwiceIsAskedAbout() throws Exception {
     assertThat(read("maps = [\"ip s a\", \"ip s a\", \"ip s b\"]").warnings())
         .extracting(Warning::text)
-        .contains("nft.maps names \"ip s a\" twice: is one missing?");
+        .anyMatch(text -> text.contains("\"ip s a\" twice"));
   }
 
   @Test
   void aFeedThatIsStartedWithoutMapsIsRefused() throws Exception {
     NftEndpoints endpoints = read("").kind(NftEndpoints.class);
     assertThatThrownBy(() -> endpoints.open(new Feed(Kind.NFT, "*")))
-        .hasMessageStartingWith("nft.maps names no map");
+        .hasMessageStartingWith("nft.maps must list");
   }
 }

@@ -121,7 +121,7 @@ class PoundCfgTest {
     "'Name f\nListenHTTP\n', ends inside the block listener",
     "'Name f\nListenHTTP\nPort x\nEnd\n', line 3: Port must be followed by a number",
     "'Name f\nService\nSession\nType FOO\nEnd\n', line 4: unknown session type FOO",
-    "'Name f\nService\nSession\nType IP\nEnd\nEnd\n', 'line 3: Session needs'",
+    "'Name f\nService\nSession\nType IP\nEnd\nEnd\n', 'line 3: a Session block needs'",
     "'Name f\nService\nBackEnd\nPort 1\nEnd\nEnd\n', line 3: the BackEnd block has no Address",
     "'Daemon 0\n', no Name",
     "'Include \"/nonexistent.cfg\"\n', cannot read",

@@ -133,7 +133,7 @@ class CheckTest {
 
     assertThat(two.tree().collect(from, Manifest.EMPTY, false).byPath()).containsOnlyKeys("a.cfg");
     assertThat(two.read("a.cfg")).isEqualTo("old");
-    assertThatThrownBy(two::collect).hasMessageContaining("ended with 1");
+    assertThatThrownBy(two::collect).hasMessageContaining("code 1");
   }
 
   @Test
@@ -157,7 +157,7 @@ class CheckTest {
         .isInstanceOfSatisfying(
             RefusedException.class,
             e -> assertThat(e.reason()).isEqualTo(RefusedException.Reason.CHECK))
-        .hasMessageContaining("ended with 4")
+        .hasMessageContaining("code 4")
         .hasMessageContaining("line 3: wrong");
     assertThat(two.read("a.cfg")).isEqualTo("good");
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();

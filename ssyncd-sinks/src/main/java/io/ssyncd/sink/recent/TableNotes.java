@@ -95,9 +95,9 @@ final class TableNotes {
     tally.note(
         in.policy().hits() == TablePolicy.Hits.REPLAY
             ? "The stock xt_recent module cannot restore ages or TTLs, so every hit gets the"
-                  + " current time."
+                + " current time."
             : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry"
-                  + " gets one hit at the current time.");
+                + " gets one hit at the current time.");
     if (in.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
       tally.note(
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"

@@ -92,7 +92,8 @@ class ReloadedRulesTest extends RealTablesFixture {
         .until(
             () ->
                 leading.source().status().warnings().stream()
-                    .anyMatch(w -> w.code().equals("table-missing") && w.text().contains(" T;")));
+                    .anyMatch(
+                        w -> w.code().equals("table-missing") && w.text().contains("table T ")));
     assertThat(write(leading, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
     leader.recentTable("T", false);
     await().until(() -> cluster.replacements() == 1);

@@ -121,6 +121,9 @@ final class ElementText {
         .orElseThrow(
             () ->
                 new IOException(
-                    "nft printed an element that is not of type " + types + ": " + Redaction.quote(fields.toString())));
+                    "nft printed an element that is not of type "
+                        + types
+                        + ": "
+                        + Redaction.quote(fields.toString())));
   }
 }

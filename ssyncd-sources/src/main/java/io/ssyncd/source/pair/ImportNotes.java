@@ -23,7 +23,7 @@ final class ImportNotes {
               + (time.anchored()
                   ? "may be up to 2 s too low."
                   : "are too low by the age of the legacy master's newest entry, because no client"
-                        + " arrived during the import."));
+                      + " arrived during the import."));
     }
     time.measured()
         .ifPresent(

@@ -178,11 +178,11 @@ final class ConfigLines {
   private static @Nullable String objection(byte[] content) {
     if (begins(content, 0xff, 0xfe) || begins(content, 0xfe, 0xff)) {
       return "is encoded in UTF-16, which Pound cannot read; save the file as UTF-8 without a"
-                 + " byte-order mark";
+          + " byte-order mark";
     }
     if (begins(content, 0xef, 0xbb, 0xbf)) {
       return "begins with a byte-order mark, which prevents Pound from starting; save the file as"
-                 + " UTF-8 without one";
+          + " UTF-8 without one";
     }
     int cr = 0;
     while (cr < content.length && content[cr] != '\r' && content[cr] != '\n') {
@@ -190,7 +190,7 @@ final class ConfigLines {
     }
     return cr + 1 < content.length && content[cr] == '\r' && !contains(content, '\n')
         ? "ends its lines with a carriage return only, so Pound reads just the first line; save the"
-              + " file with Unix line endings"
+            + " file with Unix line endings"
         : null;
   }
 

@@ -172,7 +172,8 @@ class RecentTableParserTest {
     parser.end();
 
     assertThat(rows.malformed).hasSize(1);
-    assertThat(rows.malformed.get(0).problem()).contains("more than");
+    assertThat(rows.malformed.get(0).problem())
+        .contains(RecentTableParser.MAX_ROW_BYTES + " bytes");
     assertThat(rows.rows).hasSize(1);
   }
 
