@@ -67,6 +67,25 @@ class PackageTest {
   }
 
   @Test
+  void theTutorialEndsInAFailoverThatKeepsTheClientsBackend() throws Exception {
+    try (TutorialHosts hosts = new TutorialHosts(dir.resolve("tutorial"), bare)) {
+      Runbook.read(TutorialHosts.PAGE).commands().forEach(hosts::run);
+
+      // A balancer without the replicated map would send its first client to web1.
+      assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
+      assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
+      assertThat(hosts.host("web1").run("busybox wget -qO- http://10.0.0.100/").ok().out())
+          .isEqualTo("web1\n");
+      for (String name : TutorialHosts.BALANCERS) {
+        DebianHost balancer = hosts.host(name);
+        assertThat(balancer.run("systemctl is-enabled nftables keepalived ssyncd").ok().out())
+            .isEqualTo("enabled\n".repeat(3));
+        assertThat(balancer.path("/etc/nftables.conf~")).exists();
+      }
+    }
+  }
+
+  @Test
   void theModuleIsBuiltForTheKernelThatIsInstalled() throws IOException {
     try (DebianHost host = new DebianHost(dir.resolve("dkms"), bare)) {
       Files.copy(DebianPackage.built("ssyncd-dkms").file(), host.path("/root/module.deb"));

@@ -56,4 +56,9 @@ final class Runbook {
   List<Line> commands(String step) {
     return steps.getOrDefault(step, List.of());
   }
+
+  /** Returns the commands of all steps, in order. */
+  List<Line> commands() {
+    return steps.values().stream().flatMap(List::stream).toList();
+  }
 }

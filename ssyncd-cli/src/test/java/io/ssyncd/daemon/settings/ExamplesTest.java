@@ -38,7 +38,7 @@ class ExamplesTest {
   private static Settings read(Path example) throws Exception {
     Path copy = etc.resolve(example.getFileName());
     String text = Files.readString(example);
-    assertThat(text).contains("certificate = /etc/ssyncd/");
+    assertThat(text).contains("certificate = /etc/ssyncd/", "vip = [\"10.0.0.100\"]");
     Files.writeString(copy, text.replace(" /etc/ssyncd/", " " + etc + "/"));
     return SettingsFile.read(copy);
   }
@@ -153,6 +153,6 @@ class ExamplesTest {
     assertThat(following.leadership()).isEqualTo(leadershipFollows);
     assertThat(following.notifyFifo()).contains(Path.of("/run/ssyncd/keepalived.fifo"));
     assertThat(Files.readString(keepalived))
-        .contains("vrrp_notify_fifo /run/ssyncd/keepalived.fifo");
+        .contains("vrrp_notify_fifo /run/ssyncd/keepalived.fifo", " 10.0.0.100/24\n");
   }
 }
