@@ -85,8 +85,8 @@ class FencedWriteTest {
     assertThat(old.output()).containsPattern("recent \\*: .* because this member lost leadership");
     assertThat(sink(old).path("lastError").asText())
         .matches(
-            "the write was interrupted (at table [MZ], after [12] of 3|after 0 of 80 entries of"
-                + " Z)");
+            "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"
+                + " of table Z)");
 
     JsonNode report = JSON.readTree(old.ctl("-o", "json", "write", "recent").ok().out());
     assertThat(report.path("result").asText()).isEqualTo("ok");

@@ -76,7 +76,7 @@ class ImportTest {
               "[{\"kind\":\"http\",\"scope\":\"f1\",\"count\":10000},"
                   + "{\"kind\":\"recent\",\"scope\":\"T0\",\"count\":50},"
                   + "{\"kind\":\"recent\",\"scope\":\"T1\",\"count\":50}]");
-      assertThat(report.path("notes").toString()).contains("too small by the age");
+      assertThat(report.path("notes").toString()).contains("no client arrived");
       cluster.awaitCount("http", "f1", SESSIONS);
       cluster.awaitCount("recent", "T0", ENTRIES / 2);
       cluster.awaitCount("recent", "T1", ENTRIES / 2);
@@ -166,8 +166,8 @@ class ImportTest {
         old.tell("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
         cluster.awaitThat("another hello", () -> old.hellos() > hellos);
         assertThat(leader.output())
-            .contains("frame at byte 0 is refused: empty-key")
-            .contains("sent what no old master does: frame at byte ");
+            .containsPattern("frame at byte 0 .*empty-key")
+            .containsPattern("violates the legacy protocol.* frame at byte ");
         assertThat(follow.end()).contains("legacy master " + old.at());
       }
       cluster.awaitCount("http", "f3", 1);
