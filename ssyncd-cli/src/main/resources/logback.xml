@@ -15,6 +15,8 @@
   <logger name="io.ssyncd" level="${ssyncd.log:-INFO}"/>
   <!-- What Atomix warns of (a member that does not answer, a slow election) our own lines say. -->
   <logger name="io.atomix" level="${ssyncd.log.atomix:-ERROR}"/>
+  <!-- Atomix logs role changes under the name of this subclass. The daemon logs them itself. -->
+  <logger name="io.ssyncd.log.atomix.ServerContext" level="${ssyncd.log.atomix:-ERROR}"/>
   <logger name="io.netty" level="ERROR"/>
   <root level="WARN">
     <appender-ref ref="ERR"/>

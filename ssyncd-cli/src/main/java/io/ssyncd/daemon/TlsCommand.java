@@ -25,19 +25,20 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     subcommands = {TlsCommand.Init.class, TlsCommand.Member.class},
     description = {
-      "Makes the certificates that members prove with who they are. Nothing is overwritten.",
+      "Creates the TLS certificates with which members authenticate each other. Existing files are"
+          + " never overwritten.",
       ""
     },
     footer = {
       "",
       "Examples:",
       "  ssyncd tls init --cluster prod --member lb1 --member lb2 --member lb3",
-      "  ssyncd tls member lb4                   one more, of the same CA",
-      "  ssyncd tls member lb1 --out renewed     a new one, before the old expires",
+      "  ssyncd tls member lb4                   add a member, using the same CA",
+      "  ssyncd tls member lb1 --out renewed     renew an expiring certificate",
       "",
-      "An authority of your own does as well: a certificate has to carry the subject",
-      "alternative name URI:ssyncd://CLUSTER/MEMBER and, if it has an extended key",
-      "usage, clientAuth and serverAuth."
+      "You can use your own CA instead. Each certificate needs the subject alternative",
+      "name URI:ssyncd://CLUSTER/MEMBER. If a certificate has an extended key usage,",
+      "the usage must include clientAuth and serverAuth."
     })
 final class TlsCommand implements Callable<Integer> {
   private static final String HERE = "ssyncd-tls";
@@ -48,7 +49,7 @@ final class TlsCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     throw new CommandLine.ParameterException(
-        Objects.requireNonNull(spec).commandLine(), "which one: init, or member?");
+        Objects.requireNonNull(spec).commandLine(), "Specify a subcommand: init or member.");
   }
 
   /** {@code ssyncd tls init}. */
@@ -56,34 +57,36 @@ final class TlsCommand implements Callable<Integer> {
       name = "init",
       mixinStandardHelpOptions = true,
       sortOptions = false,
-      description = "A CA for a cluster, and its members' certificates.")
+      description = "Creates a CA for a cluster and a certificate for each member.")
   static final class Init implements Callable<Integer> {
     @Option(
         names = "--cluster",
         required = true,
         paramLabel = "NAME",
-        description = "cluster.name of the configuration; ssyncd if it has none.")
+        description =
+            "The value of cluster.name in ssyncd.conf. Use ssyncd if that key is not set.")
     private String cluster = "";
 
     @Option(
         names = "--member",
         required = true,
         paramLabel = "NAME",
-        description = "A member; once for each.")
+        description = "A member's name. Repeat the option for each member.")
     private List<String> members = List.of();
 
     @Option(
         names = "--dir",
         defaultValue = HERE,
         paramLabel = "DIR",
-        description = "Where to; made if it is missing (${DEFAULT-VALUE}).")
+        description = "The output directory, created if missing (default: ${DEFAULT-VALUE}).")
     private Path dir = Path.of(HERE);
 
     @Option(
         names = "--days",
         defaultValue = DAYS,
         paramLabel = "N",
-        description = "How long members' certificates last (${DEFAULT-VALUE}).")
+        description =
+            "Days for which the members' certificates are valid (default: ${DEFAULT-VALUE}).")
     private int days;
 
     @Spec private @Nullable CommandSpec spec;
@@ -96,10 +99,8 @@ final class TlsCommand implements Callable<Integer> {
       return issued(
           line,
           () -> {
-            Authority authority = Authority.create(dir, cluster);
-            for (String each : names) {
-              authority.issue(each, days, dir);
-            }
+            progress(line, "Creating the CA of cluster " + cluster + ".");
+            issue(line, Authority.create(dir, cluster), names, days, dir);
             toldOfInit(line.getOut(), dir, names);
           });
     }
@@ -110,29 +111,33 @@ final class TlsCommand implements Callable<Integer> {
       name = "member",
       mixinStandardHelpOptions = true,
       sortOptions = false,
-      description = "A certificate for one more member, or a new one for an old member.")
+      description = "Creates a certificate for a new member, or renews a member's certificate.")
   static final class Member implements Callable<Integer> {
-    @Parameters(paramLabel = "NAME", arity = "1..*", description = "The member, or several.")
+    @Parameters(
+        paramLabel = "NAME",
+        arity = "1..*",
+        description = "The names of one or more members.")
     private List<String> members = List.of();
 
     @Option(
         names = "--dir",
         defaultValue = HERE,
         paramLabel = "DIR",
-        description = "Where ssyncd tls init left the CA (${DEFAULT-VALUE}).")
+        description =
+            "The directory in which ssyncd tls init created the CA (default: ${DEFAULT-VALUE}).")
     private Path dir = Path.of(HERE);
 
     @Option(
         names = "--out",
         paramLabel = "DIR",
-        description = "Where to, if not beside the CA; made if it is missing.")
+        description = "The output directory, created if missing (default: the CA's directory).")
     private @Nullable Path out;
 
     @Option(
         names = "--days",
         defaultValue = DAYS,
         paramLabel = "N",
-        description = "How long it lasts (${DEFAULT-VALUE}).")
+        description = "Days for which the certificate is valid (default: ${DEFAULT-VALUE}).")
     private int days;
 
     @Spec private @Nullable CommandSpec spec;
@@ -145,16 +150,38 @@ final class TlsCommand implements Callable<Integer> {
       return issued(
           line,
           () -> {
-            Authority authority = Authority.open(dir);
-            for (String each : names) {
-              authority.issue(each, days, to);
-            }
-            line.getOut().println("made in " + to.toAbsolutePath() + ":");
+            issue(line, Authority.open(dir), names, days, to);
+            line.getOut().println("Created in " + to.toAbsolutePath() + ":");
             toldOfMembers(line.getOut(), names);
             line.getOut()
-                .println("A daemon that runs takes new files in the place of its own by itself.");
+                .println("A running daemon loads replaced certificate files automatically.");
           });
     }
+  }
+
+  private static void issue(
+      CommandLine line, Authority authority, Set<String> members, int days, Path directory)
+      throws IOException {
+    int number = 0;
+    for (String member : members) {
+      number++;
+      progress(
+          line,
+          "Creating the key and certificate of "
+              + member
+              + " ("
+              + number
+              + " of "
+              + members.size()
+              + ").");
+      authority.issue(member, days, directory);
+    }
+  }
+
+  /** Flushes each line, because the step that follows it takes seconds. */
+  private static void progress(CommandLine line, String step) {
+    line.getErr().println(step);
+    line.getErr().flush();
   }
 
   private interface Work {
@@ -175,23 +202,26 @@ final class TlsCommand implements Callable<Integer> {
     for (String each : names) {
       if (!SettingsFile.isName(each)) {
         throw new CommandLine.ParameterException(
-            line, "a name is letters, digits, dots and hyphens, up to 63, not \"" + each + "\"");
+            line,
+            "\""
+                + each
+                + "\" is not a valid name. Use up to 63 letters, digits, dots and hyphens.");
       }
     }
     return new LinkedHashSet<>(names);
   }
 
   private static void toldOfInit(PrintWriter out, Path dir, Set<String> names) {
-    out.println("made in " + dir.toAbsolutePath() + ":");
-    out.println("  " + Authority.CERTIFICATE + "   to every member");
+    out.println("Created in " + dir.toAbsolutePath() + ":");
+    out.println("  " + Authority.CERTIFICATE + "   copy to every member");
     out.println(
         "  "
             + Authority.KEY
-            + "   to none of them: keep it safe, whoever has it can make himself a member");
+            + "   do not copy; keep it secret, because it can certify new members");
     toldOfMembers(out, names);
     out.println();
-    out.println("Put them into /etc/ssyncd of each member, the key readable for the daemon alone,");
-    out.println("and into the cluster section of ssyncd.conf, the same on all of them:");
+    out.println("Copy the files to /etc/ssyncd on each member. Only the daemon may read the key.");
+    out.println("Then add this block to the cluster section of ssyncd.conf on every member:");
     out.println();
     out.println("    tls {");
     out.println("      certificate = /etc/ssyncd/${ssyncd.node}.crt");
@@ -202,6 +232,6 @@ final class TlsCommand implements Callable<Integer> {
 
   private static void toldOfMembers(PrintWriter out, Set<String> names) {
     names.forEach(
-        each -> out.println("  " + each + ".crt, " + each + ".key   to " + each + " alone"));
+        each -> out.println("  " + each + ".crt, " + each + ".key   copy to " + each + " only"));
   }
 }

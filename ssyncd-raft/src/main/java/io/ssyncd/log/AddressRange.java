@@ -16,7 +16,7 @@ public record AddressRange(InetAddress network, int prefix) {
   public AddressRange {
     if (prefix < 0 || prefix > network.getAddress().length * Byte.SIZE) {
       throw new IllegalArgumentException(
-          "/" + prefix + " is no prefix of " + network.getHostAddress());
+          "/" + prefix + " is not a valid prefix length for " + network.getHostAddress());
     }
   }
 
@@ -29,7 +29,7 @@ public record AddressRange(InetAddress network, int prefix) {
     int slash = text.indexOf('/');
     String address = slash < 0 ? text : text.substring(0, slash);
     if (!NUMERIC.matcher(address).matches()) {
-      throw new IllegalArgumentException("\"" + text + "\" is no address and no CIDR range");
+      throw new IllegalArgumentException("\"" + text + "\" is not an IP address or a CIDR range");
     }
     try {
       InetAddress network = InetAddress.getByName(address);
@@ -37,7 +37,8 @@ public record AddressRange(InetAddress network, int prefix) {
       int prefix = slash < 0 ? bits : Integer.parseInt(text.substring(slash + 1));
       return new AddressRange(network, prefix);
     } catch (UnknownHostException | NumberFormatException e) {
-      throw new IllegalArgumentException("\"" + text + "\" is no address and no CIDR range", e);
+      throw new IllegalArgumentException(
+          "\"" + text + "\" is not an IP address or a CIDR range", e);
     }
   }
 

@@ -46,10 +46,12 @@ public final class BatchBuilder {
    */
   public BatchBuilder(int maxBytes, int maxMutations) {
     if (maxBytes < EntryCodec.MIN_BATCH_BYTES || maxBytes > EntryCodec.MAX_ENTRY_BYTES) {
-      throw new IllegalArgumentException("a batch of at most " + maxBytes + " bytes");
+      throw new IllegalArgumentException(
+          "the batch size limit of " + maxBytes + " bytes is out of range");
     }
     if (maxMutations < 1 || maxMutations > EntryCodec.MAX_MUTATIONS) {
-      throw new IllegalArgumentException("a batch of at most " + maxMutations + " mutations");
+      throw new IllegalArgumentException(
+          "the batch limit of " + maxMutations + " mutations is out of range");
     }
     this.maxBytes = maxBytes;
     this.maxMutations = maxMutations;
@@ -177,7 +179,7 @@ public final class BatchBuilder {
     int length = EntryCodec.PURGE_HEADER + EntryCodec.formBytes(forms.size());
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
-      throw new IllegalArgumentException("a step of a purge of " + length + " bytes");
+      throw new IllegalArgumentException("a purge step cannot be padded to " + length + " bytes");
     }
     return begin(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
         .put((byte) (last ? 1 : 0))

@@ -86,7 +86,7 @@ final class ByteReader {
         && !Arrays.equals(
             text.getBytes(StandardCharsets.UTF_8), Arrays.copyOfRange(from, first, at))) {
       at = first;
-      throw malformed(what + " is not UTF-8");
+      throw malformed("the field \"" + what + "\" is not valid UTF-8");
     }
     return text;
   }
@@ -96,7 +96,7 @@ final class ByteReader {
     int first = take(length, what);
     for (int i = first; i < first + length; i++) {
       if (from[i] != 0) {
-        throw malformed(what + " is not zero");
+        throw malformed("the field \"" + what + "\" must be zero");
       }
     }
   }
@@ -104,7 +104,7 @@ final class ByteReader {
   /** Demands that nothing is left. */
   void end() throws MalformedEntryException {
     if (at < end) {
-      throw malformed((end - at) + " bytes too many");
+      throw malformed("the data has " + (end - at) + " unexpected trailing bytes");
     }
   }
 
@@ -114,7 +114,14 @@ final class ByteReader {
 
   private int take(int length, String what) throws MalformedEntryException {
     if (length > end - at) {
-      throw malformed(what + " needs " + length + " bytes of the " + (end - at) + " that are left");
+      throw malformed(
+          "the field \""
+              + what
+              + "\" needs "
+              + length
+              + " bytes, but only "
+              + (end - at)
+              + " remain");
     }
     int first = at;
     at += length;

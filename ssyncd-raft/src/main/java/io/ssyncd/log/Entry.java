@@ -125,7 +125,8 @@ public sealed interface Entry {
   record Service(int service, Bytes content) implements Entry {
     public Service {
       if (service < EntryCodec.FIRST_SERVICE || service > 255) {
-        throw new IllegalArgumentException("no state machine has the code " + service);
+        throw new IllegalArgumentException(
+            "the state machine code " + service + " is out of range");
       }
     }
   }

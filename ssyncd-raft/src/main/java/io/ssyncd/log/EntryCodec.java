@@ -142,7 +142,8 @@ public final class EntryCodec {
     } else if (entry instanceof Entry.Service service) {
       int length = service.content().length();
       if (length > MAX_SERVICE_BYTES) {
-        throw new IllegalArgumentException("an entry of a state machine of " + length + " bytes");
+        throw new IllegalArgumentException(
+            "a state machine's log entry of " + length + " bytes exceeds the size limit");
       }
       ByteBuffer to = begin(Set.of(service.service()), SERVICE, length);
       service.content().writeTo(to);
@@ -168,7 +169,8 @@ public final class EntryCodec {
    */
   public static Entry decode(byte[] entry, Interner interner) throws MalformedEntryException {
     if (entry.length > MAX_ENTRY_BYTES) {
-      throw new MalformedEntryException(0, "an entry of " + entry.length + " bytes");
+      throw new MalformedEntryException(
+          0, "the log entry has an invalid size of " + entry.length + " bytes");
     }
     return new EntryDecoder(entry, interner).decode();
   }
@@ -180,9 +182,9 @@ public final class EntryCodec {
         throw new IllegalArgumentException(
             "a batch of "
                 + batch.mutations().size()
-                + " mutations does not fit into an entry; "
+                + " mutations does not fit into one log entry; only "
                 + builder.mutations()
-                + " of them do");
+                + " fit");
       }
     }
     return builder.encode(batch.ingester(), batch.epoch(), batch.sequence());
@@ -192,7 +194,7 @@ public final class EntryCodec {
     BatchBuilder builder = new BatchBuilder();
     for (Mutation delete : purge.deletes()) {
       if (!builder.add(delete)) {
-        throw new IllegalArgumentException("a step of a purge that does not fit into an entry");
+        throw new IllegalArgumentException("the purge step does not fit into one log entry");
       }
     }
     return builder.encodePurge(purge.padding(), purge.last());
@@ -204,7 +206,7 @@ public final class EntryCodec {
       BatchBuilder builder = new BatchBuilder();
       for (Mutation record : part.records()) {
         if (!builder.add(record)) {
-          throw new IllegalArgumentException("a part that does not fit into an entry");
+          throw new IllegalArgumentException("the restore part does not fit into one log entry");
         }
       }
       return builder.encodePart(restore.request(), part.number());
@@ -232,7 +234,12 @@ public final class EntryCodec {
     if (operation instanceof Entry.Operation.Clear clear) {
       Scope scope = clear.scope();
       if (scope != null && scope.kind() != clear.kind()) {
-        throw new IllegalArgumentException("clear " + clear.kind() + " of scope " + scope);
+        throw new IllegalArgumentException(
+            "cannot clear "
+                + clear.kind()
+                + " records in "
+                + scope
+                + ", which has another record kind");
       }
       byte[] name = scope == null ? new byte[0] : utf8(scope.name());
       int length = 16 + 3 + (scope == null ? 0 : 1 + name.length);
@@ -293,7 +300,7 @@ public final class EntryCodec {
     byte[] bytes = utf8(name);
     if (bytes.length == 0 || bytes.length > MAX_MEMBER_BYTES) {
       throw new IllegalArgumentException(
-          "a member's name has 1 to " + MAX_MEMBER_BYTES + " bytes, not " + bytes.length);
+          "a member name must have 1 to " + MAX_MEMBER_BYTES + " bytes, but has " + bytes.length);
     }
     return bytes;
   }
@@ -302,7 +309,8 @@ public final class EntryCodec {
   static byte[] utf8(String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (!new String(bytes, StandardCharsets.UTF_8).equals(name)) {
-      throw new IllegalArgumentException("a name with half a surrogate pair has no UTF-8 form");
+      throw new IllegalArgumentException(
+          "the name contains an unpaired surrogate and cannot be encoded as UTF-8");
     }
     return bytes;
   }

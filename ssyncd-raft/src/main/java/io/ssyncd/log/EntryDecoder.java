@@ -40,10 +40,10 @@ final class EntryDecoder {
   private Entry read() throws MalformedEntryException {
     int version = from.u8("version");
     if (version == 0) {
-      throw from.malformed("an entry of version 0");
+      throw from.malformed("the log entry has the invalid format version 0");
     }
     if (version > EntryCodec.VERSION_WITH_FORMS) {
-      throw new UnsupportedEntryException("an entry of version " + version);
+      throw new UnsupportedEntryException("the log entry has format version " + version);
     }
     if (version == EntryCodec.VERSION_WITH_FORMS) {
       forms = forms();
@@ -65,7 +65,7 @@ final class EntryDecoder {
       case EntryCodec.SERVICE:
         return service();
       default:
-        throw new UnsupportedEntryException("an entry of type " + type);
+        throw new UnsupportedEntryException("the log entry has the unknown type " + type);
     }
   }
 
@@ -76,7 +76,8 @@ final class EntryDecoder {
     for (int i = 0; i < count; i++) {
       int form = from.u8("form");
       if (form < EntryCodec.FIRST_SERVICE && !Kind.isCode(form)) {
-        throw new UnsupportedEntryException("an entry with records of kind " + form);
+        throw new UnsupportedEntryException(
+            "the log entry contains the unknown record kind " + form);
       }
       all.add(form);
     }
@@ -85,7 +86,8 @@ final class EntryDecoder {
 
   private Entry service() throws MalformedEntryException {
     if (forms.size() != 1) {
-      throw from.malformed("an entry for " + forms.size() + " state machines");
+      throw from.malformed(
+          "the log entry names " + forms.size() + " state machines instead of one");
     }
     return new Entry.Service(forms.iterator().next(), from.bytes(from.left(), "content"));
   }
@@ -94,7 +96,8 @@ final class EntryDecoder {
   private Kind kind() throws MalformedEntryException {
     Kind kind = Kind.ofCode(from.u8("kind"));
     if (!kind.isReadByAll() && !forms.contains(kind.code())) {
-      throw from.malformed("kind " + kind.code() + " is not named at the head");
+      throw from.malformed(
+          "record kind " + kind.code() + " is not declared in the log entry's header");
     }
     return kind;
   }
@@ -102,7 +105,7 @@ final class EntryDecoder {
   private String member() throws MalformedEntryException {
     String name = interner.name(from.text("name of the ingester"));
     if (name.isEmpty()) {
-      throw from.malformed("an ingester without a name");
+      throw from.malformed("the name of the ingesting member is empty");
     }
     return name;
   }
@@ -118,11 +121,16 @@ final class EntryDecoder {
     int last = from.u8("whether it ends the purge");
     List<Mutation> deletes = mutations();
     if (last > 1 || !deletes.stream().allMatch(Mutation.Delete.class::isInstance)) {
-      throw from.malformed("a step of a purge holds deletes and padding, and nothing else");
+      throw from.malformed("a purge step may contain only deletions and padding");
     }
     long padding = from.u32("length of the padding");
     if (padding > from.left()) {
-      throw from.malformed(padding + " bytes of padding in the " + from.left() + " that are left");
+      throw from.malformed(
+          "the log entry declares "
+              + padding
+              + " bytes of padding, but "
+              + from.left()
+              + " bytes remain");
     }
     from.zeros((int) padding, "padding");
     return new Entry.Purge(deletes, (int) padding, last == 1);
@@ -137,7 +145,7 @@ final class EntryDecoder {
         int number = positive("number of the part");
         List<Mutation> records = mutations();
         if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
-          throw from.malformed("a part of a restore holds records and nothing else");
+          throw from.malformed("a restore part may contain only records");
         }
         return new Entry.RestoreStep.Part(number, records);
       case EntryCodec.RESTORE_END:
@@ -147,7 +155,7 @@ final class EntryDecoder {
       case EntryCodec.RESTORE_ABANDON:
         return new Entry.RestoreStep.Abandon();
       default:
-        throw from.malformed("no step has the code " + what);
+        throw from.malformed("the restore step code " + what + " is unknown");
     }
   }
 
@@ -176,7 +184,13 @@ final class EntryDecoder {
     int count = from.u16("number of " + what);
     if (count > most || count * LEAST_BYTES > from.left()) {
       throw from.malformed(
-          "a batch of " + count + " " + what + " in the " + from.left() + " bytes that are left");
+          "the batch declares "
+              + count
+              + " "
+              + what
+              + ", but only "
+              + from.left()
+              + " bytes remain");
     }
     return count;
   }
@@ -185,7 +199,12 @@ final class EntryDecoder {
     int what = from.u8("mutation");
     int position = from.u16("scope of the mutation");
     if (position >= scopes.length) {
-      throw from.malformed("scope " + position + " of " + scopes.length);
+      throw from.malformed(
+          "a mutation refers to scope number "
+              + position
+              + ", but the batch has only "
+              + scopes.length
+              + " scopes");
     }
     Scope scope = scopes[position];
     switch (what) {
@@ -196,7 +215,7 @@ final class EntryDecoder {
       case EntryCodec.CLEAR_SCOPE:
         return new Mutation.ClearScope(scope);
       default:
-        throw from.malformed("no mutation has the code " + what);
+        throw from.malformed("the mutation code " + what + " is unknown");
     }
   }
 
@@ -211,14 +230,14 @@ final class EntryDecoder {
       case EntryCodec.CLEAR:
         return new Entry.Operation.Clear(kind, scopeIfAny(kind));
       default:
-        throw from.malformed("no operation has the code " + what);
+        throw from.malformed("the operation code " + what + " is unknown");
     }
   }
 
   private @Nullable Scope scopeIfAny(Kind kind) throws MalformedEntryException {
     int present = from.u8("whether there is a scope");
     if (present > 1) {
-      throw from.malformed("0 or 1 says whether there is a scope, not " + present);
+      throw from.malformed("the scope flag must be 0 or 1, but is " + present);
     }
     return present == 1 ? new Scope(kind, name("scope")) : null;
   }

@@ -53,10 +53,15 @@ public record LogConfig(
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
     if (!members.containsKey(member)) {
       throw new IllegalArgumentException(
-          "this node, " + member + ", is none of the members: " + members.keySet());
+          "this member's name, " + member + ", is not in the member list " + members.keySet());
     }
     if (members.size() > MAX_MEMBERS) {
-      throw new IllegalArgumentException(members.size() + " members; the most are " + MAX_MEMBERS);
+      throw new IllegalArgumentException(
+          "the cluster has "
+              + members.size()
+              + " members, but at most "
+              + MAX_MEMBERS
+              + " are supported");
     }
   }
 
@@ -184,6 +189,7 @@ public record LogConfig(
 
   /** This member's own address. */
   public MemberAddress self() {
-    return Objects.requireNonNull(members.get(member), "checked on construction");
+    return Objects.requireNonNull(
+        members.get(member), "this member is missing from the member list");
   }
 }

@@ -16,13 +16,13 @@ public final class MalformedEntryException extends Exception {
    * @param what what is wrong there; no keys, they may be secrets
    */
   public MalformedEntryException(int offset, String what) {
-    super(what + ", at byte " + offset);
+    super(what + " (at byte " + offset + ")");
     this.offset = offset;
   }
 
   /** With where, what, and the refusal of the value's own constructor. */
   MalformedEntryException(int offset, IllegalArgumentException refusal) {
-    super(refusal.getMessage() + ", before byte " + offset, refusal);
+    super(refusal.getMessage() + " (before byte " + offset + ")", refusal);
     this.offset = offset;
   }
 

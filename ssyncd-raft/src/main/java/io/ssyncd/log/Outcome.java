@@ -42,6 +42,6 @@ public enum Outcome {
         return outcome;
       }
     }
-    throw new IllegalArgumentException("no outcome has the code " + code);
+    throw new IllegalArgumentException("the outcome code " + code + " is unknown");
   }
 }

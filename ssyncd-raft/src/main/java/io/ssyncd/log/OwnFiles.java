@@ -66,19 +66,22 @@ public final class OwnFiles {
       int mode = mode(directory);
       if ((mode & OTHERS) != 0 && isShared(directory)) {
         log.warn(
-            "{} stays open to others (mode {}), for it holds more than is ssyncd's: give ssyncd a"
-                + " directory of its own",
+            "Other users can access {} (mode {}). ssyncd leaves the mode unchanged because the"
+                + " directory also holds other files. Give ssyncd a directory of its own.",
             directory,
             Integer.toOctalString(mode));
         return;
       }
       if (narrow(directory)) {
-        log.warn("{} was open to others (mode {}): closed", directory, Integer.toOctalString(mode));
+        log.warn(
+            "Other users could access {} (mode {}). ssyncd has removed their permissions.",
+            directory,
+            Integer.toOctalString(mode));
       }
     } catch (IOException e) {
       log.warn(
-          "{} is open to others, and not this user's to close: as root, chown -R {} {} and chmod -R"
-              + " go= {} ({})",
+          "Other users can access {}, and ssyncd cannot change its mode. As root, run `chown -R {}"
+              + " {}` and `chmod -R go= {}`. The error was: {}",
           directory,
           System.getProperty("user.name"),
           directory,
@@ -97,7 +100,7 @@ public final class OwnFiles {
     try {
       boolean unused = !Files.isSymbolicLink(file) && Files.exists(file) && narrow(file);
     } catch (IOException e) {
-      log.debug("{} stays open to others", file, e);
+      log.debug("Cannot remove other users' permissions from {}.", file, e);
     }
   }
 

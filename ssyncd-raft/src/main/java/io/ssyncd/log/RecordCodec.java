@@ -137,7 +137,7 @@ public final class RecordCodec {
       long usedMs = from.i64("time of last use");
       int length = from.u16("length of the value");
       if (length > OpaqueRecord.MAX_VALUE_BYTES) {
-        throw from.malformed("a value of " + length + " bytes");
+        throw from.malformed("the record's value has an invalid length of " + length + " bytes");
       }
       return new OpaqueRecord(key, usedMs, from.bytes(length, "value"));
     }
@@ -145,7 +145,7 @@ public final class RecordCodec {
     int ttl = from.u8("ttl");
     int stamps = from.u16("number of stamps");
     if (stamps == 0 || stamps > RecentEntry.MAX_STAMPS) {
-      throw from.malformed("an entry of " + stamps + " stamps");
+      throw from.malformed("the xt_recent entry has an invalid number of timestamps: " + stamps);
     }
     return new RecentEntry(key, ttl, from.longs(stamps, "stamps"));
   }
@@ -162,7 +162,7 @@ public final class RecordCodec {
       throws MalformedEntryException {
     int length = from.u8("length of the key");
     if (length == 0) {
-      throw from.malformed("a key of 0 bytes");
+      throw from.malformed("the record's key is empty");
     }
     return new OpaqueKey(scope, from.bytes(length, "key"));
   }
@@ -172,7 +172,7 @@ public final class RecordCodec {
     long service = from.u32("service");
     int length = from.u8("length of the key");
     if (length == 0) {
-      throw from.malformed("a key of 0 bytes");
+      throw from.malformed("the record's key is empty");
     }
     return new HttpKey(scope.name(), listener, service, from.bytes(length, "key"));
   }
@@ -181,7 +181,7 @@ public final class RecordCodec {
       throws MalformedEntryException {
     int length = from.u8("length of the address");
     if (length != 4 && length != 16) {
-      throw from.malformed("an address of " + length + " bytes");
+      throw from.malformed("the IP address has " + length + " bytes instead of 4 or 16");
     }
     return new RecentKey(scope.name(), from.bytes(length, "address"));
   }

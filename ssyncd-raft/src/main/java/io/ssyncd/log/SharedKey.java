@@ -53,12 +53,12 @@ public final class SharedKey {
       throw new IOException(
           "the key file "
               + file
-              + " does not exist; to make one for all nodes: (umask 077; openssl rand -hex 32 > "
+              + " does not exist; create it with `(umask 077; openssl rand -hex 32 > "
               + file
-              + ")");
+              + ")` and copy it to every member");
     }
     if (!Files.readAttributes(file, BasicFileAttributes.class).isRegularFile()) {
-      throw new IOException("the key file " + file + " is no regular file");
+      throw new IOException("the key file " + file + " is not a regular file");
     }
     requirePrivate(file);
     byte[] all;
@@ -76,13 +76,13 @@ public final class SharedKey {
           "the key file "
               + file
               + (length < MIN_BYTES ? " has " + length + " bytes" : " is too long")
-              + "; a key has "
+              + ", but a key must have "
               + MIN_BYTES
               + " to "
               + MAX_BYTES
-              + ", such as (umask 077; openssl rand -hex 32 > "
+              + " bytes; create one with `(umask 077; openssl rand -hex 32 > "
               + file
-              + ")");
+              + ")`");
     }
     return new SharedKey(Arrays.copyOf(all, length));
   }
@@ -92,11 +92,15 @@ public final class SharedKey {
     Object self = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
     if (!owner.equals(self) && !owner.equals(0)) {
       throw new IOException(
-          "the key file " + file + " belongs to user " + owner + ", neither to this one nor root");
+          "the key file "
+              + file
+              + " belongs to user "
+              + owner
+              + "; it must belong to root or to the user that runs ssyncd");
     }
     if (!OWNERS.containsAll(Files.getPosixFilePermissions(file))) {
       throw new IOException(
-          "the key file " + file + " can be reached by others than its owner: chmod 600 " + file);
+          "other users can access the key file " + file + "; run `chmod 600 " + file + "`");
     }
   }
 
@@ -118,7 +122,8 @@ public final class SharedKey {
       }
       return mac.doFinal();
     } catch (NoSuchAlgorithmException | InvalidKeyException e) {
-      throw new IllegalStateException("every Java has it", e);
+      throw new IllegalStateException(
+          "this Java runtime lacks a required cryptographic algorithm", e);
     }
   }
 

@@ -11,6 +11,6 @@ public final class UnsupportedEntryException extends RuntimeException {
 
   /** With what is not known. */
   public UnsupportedEntryException(String what) {
-    super(what + ": written by a newer release, which this member needs too");
+    super(what + "; a newer release wrote the entry, so upgrade this member");
   }
 }

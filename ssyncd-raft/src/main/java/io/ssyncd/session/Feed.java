@@ -19,7 +19,10 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
       Scope unused = new Scope(kind, name);
     } else if (!name.equals(ALL_TABLES)) {
       throw new IllegalArgumentException(
-          (kind == Kind.RECENT ? "the kernel's tables are" : "all of " + kind.word() + " is")
+          (kind == Kind.RECENT
+                  ? kind.word()
+                      + " records can only be selected as a whole, with \"*\", not by the name "
+                  : "all of " + kind.word() + " is")
               + " one feed, \"*\", not "
               + name);
     }

@@ -29,13 +29,13 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
     requireId("service", service);
     if (key.length() == 0 || key.length() > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
-          "a session key has 1 to " + MAX_KEY_BYTES + " bytes, not " + key.length());
+          "a session key must have 1 to " + MAX_KEY_BYTES + " bytes, but has " + key.length());
     }
   }
 
   static void requireId(String what, long id) {
     if (id < 0 || id > MAX_ID) {
-      throw new IllegalArgumentException(what + " is no unsigned 32-bit number: " + id);
+      throw new IllegalArgumentException(what + " must be an unsigned 32-bit number, but is " + id);
     }
   }
 

@@ -18,9 +18,9 @@ public record HttpSession(HttpKey key, long backend, Bytes address, long lastAcc
     HttpKey.requireId("backend", backend);
     if (address.length() > MAX_ADDRESS_BYTES) {
       throw new IllegalArgumentException(
-          "a backend's address has at most "
+          "a backend address must have at most "
               + MAX_ADDRESS_BYTES
-              + " bytes, not "
+              + " bytes, but has "
               + address.length());
     }
   }

@@ -57,7 +57,7 @@ public final class KeyName {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every Java has SHA-256", e);
+      throw new AssertionError("this Java runtime does not support SHA-256", e);
     }
   }
 }

@@ -76,6 +76,6 @@ public enum Kind {
         return kind;
       }
     }
-    throw new IllegalArgumentException("no kind has the code " + code);
+    throw new IllegalArgumentException("the record kind code " + code + " is unknown");
   }
 }

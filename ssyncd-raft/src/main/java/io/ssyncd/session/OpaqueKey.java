@@ -13,11 +13,12 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
 
   public OpaqueKey {
     if (scope.kind().isReadByAll()) {
-      throw new IllegalArgumentException(scope + " has keys of its own");
+      throw new IllegalArgumentException(
+          scope + " has its own key type and cannot use an opaque key");
     }
     if (key.length() == 0 || key.length() > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
-          "a key has 1 to " + MAX_KEY_BYTES + " bytes, not " + key.length());
+          "a key must have 1 to " + MAX_KEY_BYTES + " bytes, but has " + key.length());
     }
   }
 

@@ -15,7 +15,7 @@ public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements S
   public OpaqueRecord {
     if (value.length() > MAX_VALUE_BYTES) {
       throw new IllegalArgumentException(
-          "a value has at most " + MAX_VALUE_BYTES + " bytes, not " + value.length());
+          "a value must have at most " + MAX_VALUE_BYTES + " bytes, but has " + value.length());
     }
   }
 

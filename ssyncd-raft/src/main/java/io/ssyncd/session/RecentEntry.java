@@ -20,11 +20,14 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
 
   public RecentEntry {
     if (ttl < 0 || ttl > 255) {
-      throw new IllegalArgumentException("a ttl is 0 to 255, not " + ttl);
+      throw new IllegalArgumentException("the TTL must be 0 to 255, but is " + ttl);
     }
     if (stampsMs.length == 0 || stampsMs.length > MAX_STAMPS) {
       throw new IllegalArgumentException(
-          "an entry has 1 to " + MAX_STAMPS + " stamps, not " + stampsMs.length);
+          "an xt_recent entry must have 1 to "
+              + MAX_STAMPS
+              + " timestamps, but has "
+              + stampsMs.length);
     }
     stampsMs = stampsMs.clone();
   }

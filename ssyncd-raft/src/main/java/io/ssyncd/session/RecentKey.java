@@ -12,7 +12,8 @@ import java.net.UnknownHostException;
 public record RecentKey(String table, Bytes address) implements SessionKey, Comparable<RecentKey> {
   public RecentKey {
     if (address.length() != 4 && address.length() != 16) {
-      throw new IllegalArgumentException("an address has 4 or 16 bytes, not " + address.length());
+      throw new IllegalArgumentException(
+          "an IP address must have 4 or 16 bytes, but has " + address.length());
     }
   }
 
@@ -53,7 +54,7 @@ public record RecentKey(String table, Bytes address) implements SessionKey, Comp
     try {
       return InetAddress.getByAddress(address.toArray()).getHostAddress();
     } catch (UnknownHostException e) {
-      throw new AssertionError("4 or 16 bytes were checked on construction", e);
+      throw new AssertionError("the IP address does not have 4 or 16 bytes", e);
     }
   }
 

@@ -31,14 +31,26 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
     boolean isFile = kind.isReadByAll();
     if (bytes == 0 || bytes > most) {
       throw new IllegalArgumentException(
-          "a " + what + " name has 1 to " + most + " bytes, not " + bytes + ": " + shown(name));
+          "a "
+              + what
+              + " name must have 1 to "
+              + most
+              + " bytes, but has "
+              + bytes
+              + ": "
+              + shown(name));
     }
     if (name.indexOf('\0') >= 0
         || isFile && (name.indexOf('/') >= 0 || name.equals(".") || name.equals(".."))) {
       throw new IllegalArgumentException(
           "a "
               + what
-              + (isFile ? " name is a file name, without a slash or a NUL: " : " name has no NUL: ")
+              + (isFile
+                  ? "a "
+                      + (isFile
+                          ? " name must be a file name without a slash or a NUL: "
+                          : " name must not contain a NUL: ")
+                  : " name has no NUL: ")
               + shown(name));
     }
   }

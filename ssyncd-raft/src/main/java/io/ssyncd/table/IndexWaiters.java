@@ -30,7 +30,8 @@ final class IndexWaiters {
     }
     if (waiting.size() >= MAX_WAITERS) {
       return CompletableFuture.failedFuture(
-          new RejectedExecutionException(MAX_WAITERS + " wait for entries to be applied"));
+          new RejectedExecutionException(
+              "too many requests (" + MAX_WAITERS + ") are waiting for log entries to be applied"));
     }
     CompletableFuture<Long> future = new CompletableFuture<>();
     waiting.add(new Waiter(index, future));

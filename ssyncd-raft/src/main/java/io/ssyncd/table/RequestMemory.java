@@ -43,7 +43,7 @@ final class RequestMemory {
   void remember(UUID request, Remembered what) {
     Remembered before = requests.put(request, what);
     if (before != null) {
-      throw new IllegalStateException("request " + request + " took effect twice");
+      throw new IllegalStateException("request " + request + " was applied twice");
     }
     sum += hash(request, what);
     DropWatermark.of(request).ifPresent(this::raise);

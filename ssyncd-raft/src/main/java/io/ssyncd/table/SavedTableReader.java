@@ -36,12 +36,15 @@ public final class SavedTableReader {
   public SavedTableReader(InputStream source) throws IOException {
     from = new SnapshotInput(source);
     if (from.i64("magic number") != SavedTable.MAGIC) {
-      throw from.unusable("is no table that ssyncdctl saved");
+      throw from.unusable("the file was not saved by ssyncdctl");
     }
     int version = from.u16("version");
     if (version < 1 || version > SavedTable.VERSION_WITH_OTHERS) {
       throw from.unusable(
-          "it has format " + version + ", this release reads " + SavedTable.VERSION_WITH_OTHERS);
+          "the file has format version "
+              + version
+              + ", but this release reads versions up to "
+              + SavedTable.VERSION_WITH_OTHERS);
     }
     String cluster = from.name("name of the cluster");
     String member = from.name("name of the member");
@@ -64,7 +67,8 @@ public final class SavedTableReader {
     for (int i = 0; i < count; i++) {
       int code = from.u8("kind");
       if (!Kind.isCode(code)) {
-        throw from.unusable("it holds records of kind " + code + ", which a newer release knows");
+        throw from.unusable(
+            "the file contains record kind " + code + ", which only a newer release can read");
       }
       others.put(Kind.ofCode(code), from.i64("number of records"));
     }
@@ -90,7 +94,7 @@ public final class SavedTableReader {
       return List.of();
     }
     if (more != 1) {
-      throw from.unusable("0 or 1 says whether there is a block, not " + more);
+      throw from.unusable("the block flag must be 0 or 1, but is " + more);
     }
     long began = from.offset() - 1;
     try {
@@ -99,7 +103,8 @@ public final class SavedTableReader {
       return records;
     } catch (IllegalArgumentException e) {
       // Names and kinds are checked by those who make them.
-      throw from.unusable("in the block from byte " + began + ": " + e.getMessage(), e);
+      throw from.unusable(
+          "the block that starts at byte " + began + " is invalid: " + e.getMessage(), e);
     }
   }
 
@@ -109,7 +114,7 @@ public final class SavedTableReader {
     long seed = TableDigest.seed(scope);
     int count = from.u16("number of records");
     if (count == 0 || count > SavedTable.MAX_BLOCK_RECORDS) {
-      throw from.unusable("a block of " + count + " records");
+      throw from.unusable("a block has an invalid record count of " + count);
     }
     List<SessionRecord> records = new ArrayList<>();
     for (int i = 0; i < count; i++) {
@@ -118,7 +123,7 @@ public final class SavedTableReader {
       try {
         records.add(RecordCodec.read(scope, bytes, 0, length, interner));
       } catch (MalformedEntryException e) {
-        throw from.unusable("record of " + scope + ": " + e.getMessage(), e);
+        throw from.unusable("a record of " + scope + " is invalid: " + e.getMessage(), e);
       }
       sum += TableDigest.hash(seed, bytes, length);
     }
@@ -132,17 +137,20 @@ public final class SavedTableReader {
       long count = read.getOrDefault(kind, 0L);
       if (count != header.count(kind)) {
         throw from.unusable(
-            "it holds "
+            "the file contains "
                 + count
-                + " records of "
+                + " "
                 + kind.word()
-                + ", its header says "
+                + " records, but its header declares "
                 + header.count(kind));
       }
     }
     if (!TableDigest.text(sum).equals(header.digest())) {
       throw from.unusable(
-          "digest " + TableDigest.text(sum) + ", but " + header.digest() + " is written");
+          "the records have the digest "
+              + TableDigest.text(sum)
+              + ", but the header declares "
+              + header.digest());
     }
     ended = true;
   }

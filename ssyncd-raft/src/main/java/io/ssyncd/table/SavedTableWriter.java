@@ -139,7 +139,8 @@ public final class SavedTableWriter {
   private void name(String name) throws IOException {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (bytes.length > SavedTable.MAX_NAME_BYTES) {
-      throw new IllegalArgumentException("a name of " + bytes.length + " bytes");
+      throw new IllegalArgumentException(
+          "a name of " + bytes.length + " bytes is too long to save");
     }
     to.writeByte(bytes.length);
     to.write(bytes);

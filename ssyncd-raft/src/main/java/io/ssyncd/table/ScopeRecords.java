@@ -40,7 +40,10 @@ final class ScopeRecords extends AbstractList<SessionRecord> {
       return RecordCodec.read(scope, from, at, length, interner);
     } catch (MalformedEntryException e) {
       throw new IllegalStateException(
-          "a record of " + scope + " cannot be read: memory is damaged, or a bug", e);
+          "cannot decode a record of "
+              + scope
+              + "; the cause is memory corruption or a bug in ssyncd",
+          e);
     }
   }
 

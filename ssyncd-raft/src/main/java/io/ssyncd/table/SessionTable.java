@@ -102,7 +102,7 @@ public final class SessionTable implements TableView, StateMachine {
   public Outcome apply(long index, long atMs, byte[] bytes) {
     if (index <= state.appliedIndex) {
       throw new IllegalStateException(
-          "entry " + index + " was handed over after entry " + state.appliedIndex);
+          "log entry " + index + " was delivered out of order, after entry " + state.appliedIndex);
     }
     Entry entry = decode(index, bytes);
     Outcome outcome;
@@ -132,7 +132,11 @@ public final class SessionTable implements TableView, StateMachine {
     try {
       return EntryCodec.decode(bytes, interner);
     } catch (MalformedEntryException e) {
-      log.error("log entry {} of {} bytes is skipped: {}", index, bytes.length, e.getMessage());
+      log.error(
+          "Skipping log entry {} of {} bytes because it is invalid: {}.",
+          index,
+          bytes.length,
+          e.getMessage());
       return null;
     }
   }
@@ -356,7 +360,7 @@ public final class SessionTable implements TableView, StateMachine {
         what.accept(listener);
       } catch (RuntimeException e) {
         // The entry is applied already; a listener's bug must not halt this member alone.
-        log.error("{} failed on what was applied", listener, e);
+        log.error("The listener {} failed to process an applied log entry.", listener, e);
       }
     }
   }

@@ -36,7 +36,8 @@ final class SnapshotInput {
     take(4, what);
     int count = view.getInt(0);
     if (count < 0) {
-      throw unusable(what + " is " + Integer.toUnsignedString(count));
+      throw unusable(
+          "the field \"" + what + "\" has the invalid value " + Integer.toUnsignedString(count));
     }
     return count;
   }
@@ -56,7 +57,7 @@ final class SnapshotInput {
     take(length, what);
     String name = new String(bytes, 0, length, StandardCharsets.UTF_8);
     if (!Arrays.equals(name.getBytes(StandardCharsets.UTF_8), Arrays.copyOf(bytes, length))) {
-      throw unusable(what + " is not UTF-8");
+      throw unusable("the field \"" + what + "\" is not valid UTF-8");
     }
     return name;
   }
@@ -73,7 +74,9 @@ final class SnapshotInput {
     take(4, "checksum");
     int written = view.getInt(0);
     if (written != computed) {
-      throw unusable(String.format("checksum %08x, but %08x is written", computed, written));
+      throw unusable(
+          String.format(
+              "the computed checksum is %08x, but the stored checksum is %08x", computed, written));
     }
   }
 
@@ -86,7 +89,7 @@ final class SnapshotInput {
   void end() throws IOException {
     checksum();
     if (from.read() >= 0) {
-      throw unusable("more bytes after the end");
+      throw unusable("unexpected data follows the end of the snapshot");
     }
   }
 
@@ -100,14 +103,14 @@ final class SnapshotInput {
   }
 
   private String message(String what) {
-    return "unusable snapshot: " + what + ", before byte " + offset;
+    return "unusable snapshot: " + what + " (before byte " + offset + ")";
   }
 
   private void take(int length, String what) throws IOException {
     int read = from.readNBytes(bytes, 0, length);
     offset += read;
     if (read < length) {
-      throw unusable("ends within " + what);
+      throw unusable("the data is truncated in the field \"" + what + "\"");
     }
     checksum.update(bytes, 0, length);
   }

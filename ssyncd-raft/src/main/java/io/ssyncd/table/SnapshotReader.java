@@ -49,12 +49,15 @@ final class SnapshotReader {
 
   private TableState read() throws IOException {
     if (from.i64("magic number") != SnapshotFormat.MAGIC) {
-      throw from.unusable("is no snapshot of a table");
+      throw from.unusable("the data is not a snapshot of ssyncd's replicated state");
     }
     int version = from.u16("version");
     if (version < 1 || version > SnapshotFormat.VERSION_WITH_FORMS) {
       throw from.unusable(
-          "version " + version + ", this release knows " + SnapshotFormat.VERSION_WITH_FORMS);
+          "the snapshot has format version "
+              + version
+              + ", but this release reads versions up to "
+              + SnapshotFormat.VERSION_WITH_FORMS);
     }
     boolean forms = version == SnapshotFormat.VERSION_WITH_FORMS;
     if (forms) {
@@ -89,8 +92,9 @@ final class SnapshotReader {
       int form = from.u8("form");
       if (form < EntryCodec.FIRST_SERVICE ? !Kind.isCode(form) : !isServed(form)) {
         throw from.unusable(
-            "it holds what a newer release wrote, which this member needs too: "
-                + (form < EntryCodec.FIRST_SERVICE ? "records of kind " : "the state machine ")
+            "this member must be upgraded, because a newer release wrote the snapshot with the"
+                + " unknown "
+                + (form < EntryCodec.FIRST_SERVICE ? "record kind " : "state machine ")
                 + form);
       }
       state.forms.add(form);
@@ -106,12 +110,12 @@ final class SnapshotReader {
     for (int i = 0; i < count; i++) {
       int form = from.u8("state machine");
       if (!state.forms.contains(form) || !isServed(form)) {
-        throw from.unusable("the state machine " + form + " is not among the forms");
+        throw from.unusable("state machine " + form + " is not declared in the snapshot's header");
       }
       ChunkedInput its = new ChunkedInput(from, "state of the state machine " + form);
       state.service(form).readSnapshot(its);
       if (its.read() >= 0) {
-        throw from.unusable("the state machine " + form + " left a part of its state");
+        throw from.unusable("state machine " + form + " did not read all of its saved state");
       }
     }
   }
@@ -119,7 +123,7 @@ final class SnapshotReader {
   private boolean flag(String what) throws IOException {
     int flag = from.u8(what);
     if (flag > 1) {
-      throw from.unusable(what + " is " + flag);
+      throw from.unusable("the flag \"" + what + "\" must be 0 or 1, but is " + flag);
     }
     return flag == 1;
   }
@@ -129,7 +133,7 @@ final class SnapshotReader {
     for (int i = 0; i < count; i++) {
       Kind kind = Kind.ofCode(from.u8(what));
       if (!feeds.add(new Feed(kind, from.name(what)))) {
-        throw from.unusable(what + " name one twice");
+        throw from.unusable("the list of " + what + " contains a duplicate");
       }
     }
   }
@@ -141,7 +145,7 @@ final class SnapshotReader {
       long index = from.i64("index of a request");
       Outcome outcome = Outcome.ofCode(from.u8("outcome of a request"));
       if (state.requests.find(request) != null) {
-        throw from.unusable("request " + request + " twice");
+        throw from.unusable("request " + request + " appears twice");
       }
       state.requests.remember(request, new RequestMemory.Remembered(index, outcome));
     }
@@ -160,7 +164,7 @@ final class SnapshotReader {
   private int bounded(String what, int most) throws IOException {
     int count = from.count(what);
     if (count > most) {
-      throw from.unusable(what + " is " + count + ", at most " + most + " are kept");
+      throw from.unusable("the field \"" + what + "\" is " + count + ", but the limit is " + most);
     }
     return count;
   }
@@ -181,7 +185,7 @@ final class SnapshotReader {
       Kind kind = Kind.ofCode(from.u8("kind of a scope"));
       Scope scope = new Scope(kind, interner.name(from.name("name of a scope")));
       if (to.of(scope) != null) {
-        throw from.unusable(scope + " twice");
+        throw from.unusable(scope + " appears twice");
       }
       records(scope, to);
     }
@@ -190,7 +194,7 @@ final class SnapshotReader {
   private void records(Scope scope, Scopes to) throws IOException {
     int count = from.count("number of records of " + scope);
     if (count == 0) {
-      throw from.unusable(scope + " without records");
+      throw from.unusable(scope + " is listed without records");
     }
     ScopeTable table = to.open(scope);
     for (int i = 0; i < count; i++) {
@@ -203,7 +207,7 @@ final class SnapshotReader {
       }
       table.put(bytes, length);
       if (table.size() != i + 1) {
-        throw from.unusable("record " + i + " of " + scope + " has the key of another");
+        throw from.unusable("record " + i + " of " + scope + " has a duplicate key");
       }
     }
   }
@@ -213,11 +217,10 @@ final class SnapshotReader {
     long computed = state.digest();
     if (written != computed) {
       throw from.unusable(
-          "digest "
+          "the computed digest is "
               + TableDigest.text(computed)
-              + ", but "
-              + TableDigest.text(written)
-              + " is written");
+              + ", but the stored digest is "
+              + TableDigest.text(written));
     }
   }
 }

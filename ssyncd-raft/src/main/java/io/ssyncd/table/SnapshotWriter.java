@@ -168,11 +168,11 @@ final class SnapshotWriter implements StateMachine.Snapshot {
       throw new IOException(
           "the records of "
               + scope.scope()
-              + " come to digest "
+              + " have the digest "
               + TableDigest.text(sum)
-              + ", but "
+              + " instead of the expected "
               + TableDigest.text(scope.sum())
-              + " was kept up: this member's memory is damaged, or a bug");
+              + "; the cause is memory corruption on this member or a bug in ssyncd");
     }
   }
 

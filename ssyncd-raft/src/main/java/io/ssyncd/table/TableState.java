@@ -78,7 +78,7 @@ final class TableState {
   StateMachine service(int code) {
     StateMachine service = services.get(code);
     if (service == null) {
-      throw new UnsupportedEntryException("an entry for the state machine " + code);
+      throw new UnsupportedEntryException("the log entry is for the unknown state machine " + code);
     }
     return service;
   }

@@ -124,9 +124,9 @@ final class Admission {
         decide();
       }
     } catch (IllegalArgumentException e) {
-      log.warn("{} answers with {}: ignored", other, e.getMessage());
+      log.warn("Ignoring an invalid response from {}: {}.", other, e.getMessage());
     } catch (RuntimeException e) {
-      log.error("this member cannot take its place", e);
+      log.error("This member failed to join its cluster.", e);
     }
   }
 
@@ -139,7 +139,7 @@ final class Admission {
     if (best != null) {
       join(best);
     } else if (met.size() + 1 > config.members().size() / 2) {
-      log.info("{} and {} begin a new cluster", config.member(), met.keySet());
+      log.info("{} is forming a new cluster with {}.", config.member(), met.keySet());
       admit(null, LastEntry.EMPTY, 0);
     }
   }
@@ -148,9 +148,9 @@ final class Admission {
     membership.adopt(best.roster());
     String self = config.member();
     if (!best.configuration().types().containsKey(self)) {
-      waiting = self + " is no member of this cluster yet";
+      waiting = self + " is not a member of this cluster yet";
     } else if (!best.configuration().votes(self)) {
-      log.info("{} was taken into the cluster and is filled by the others", self);
+      log.info("{} was added to the cluster and is copying the Raft log from the leader.", self);
       admit(best, LastEntry.EMPTY, best.term());
     } else {
       rejoin(best);
@@ -165,8 +165,8 @@ final class Admission {
     if (heard.size() < needed) {
       waiting =
           String.format(
-              "%s has lost its log and does not know what it promised: %d of %s have to be in"
-                  + " reach, and %d are",
+              "%s has lost its Raft log and cannot rejoin safely until %d of the members %s are"
+                  + " reachable (reachable now: %d)",
               config.member(), needed, voters, heard.size());
       return;
     }
@@ -174,8 +174,8 @@ final class Admission {
         heard.stream().map(ClusterInfo::end).max(Comparator.naturalOrder()).orElse(LastEntry.EMPTY);
     long term = heard.stream().mapToLong(ClusterInfo::term).max().orElse(0);
     log.info(
-        "{} is a member without a log: it is filled by the others, and votes as others do from"
-            + " entry {} on",
+        "{} is rejoining with an empty Raft log. It votes normally again once it has copied the log"
+            + " up to entry {}.",
         config.member(),
         owed.index());
     admit(best, owed, term);

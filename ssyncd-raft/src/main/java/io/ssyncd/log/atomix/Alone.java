@@ -68,12 +68,16 @@ final class Alone {
                       member.memberId().id().equals(config.member())
                           && member.getType() == RaftMember.Type.ACTIVE);
       if (!voted || owed.read() != null) {
-        log.warn("{} was still being filled by the others: what it lacks is lost", config.member());
+        log.warn(
+            "{} had not finished copying the Raft log from the other members. The missing log"
+                + " entries are lost.",
+            config.member());
       }
       owed.delete();
       FirstComer.file(config).delete();
       log.warn(
-          "{} goes on alone as cluster {} from entry {} on; before, the members were {}",
+          "{} continues as the only member of cluster {} from log entry {}. The previous members"
+              + " were {}.",
           config.member(),
           config.cluster(),
           index,

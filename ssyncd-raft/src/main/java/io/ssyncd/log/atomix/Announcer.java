@@ -50,11 +50,11 @@ final class Announcer {
             try {
               task.run();
             } catch (RuntimeException e) {
-              log.error("the log's listener failed", e);
+              log.error("A listener for Raft state changes threw an exception.", e);
             }
           });
     } catch (RejectedExecutionException e) {
-      log.debug("nothing is announced after the end", e);
+      log.debug("Dropping a Raft state notification because the Raft log is closed.", e);
     }
   }
 }

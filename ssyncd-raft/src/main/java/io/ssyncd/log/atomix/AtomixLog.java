@@ -83,7 +83,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public void start(StateMachine machine, LogListener listener) throws LogRefusedException {
     if (!begun.compareAndSet(false, true)) {
-      throw new IllegalStateException("a log is started once");
+      throw new IllegalStateException("the Raft log was already started");
     }
     Member member = new MemberStart(config, tuning, reach, disk).open(machine, listener);
     member.peers.publish(notice);
@@ -96,8 +96,9 @@ public final class AtomixLog implements ReplicatedLog {
     try {
       member.begin();
     } catch (RuntimeException | TimeoutException e) {
-      member.end("it did not start", true);
-      throw new LogRefusedException("the log in " + config.directory() + " did not start: " + e, e);
+      member.end("startup failed", true);
+      throw new LogRefusedException(
+          "The Raft log in " + config.directory() + " failed to start: " + e, e);
     }
   }
 
@@ -119,7 +120,7 @@ public final class AtomixLog implements ReplicatedLog {
         refuses.counters.tooLarge.increment();
       }
       throw new IllegalArgumentException(
-          "an entry of " + entry.length + " bytes; the most are " + maxEntryBytes());
+          "the log entry has " + entry.length + " bytes, but the limit is " + maxEntryBytes());
     }
     Member member = started;
     if (member == null) {
@@ -156,7 +157,8 @@ public final class AtomixLog implements ReplicatedLog {
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     return cause instanceof LogUnavailableException known
         ? known
-        : new LogUnavailableException("this member is too far behind for a barrier", cause);
+        : new LogUnavailableException(
+            "this member is too far behind the leader to serve an up-to-date read", cause);
   }
 
   @Override
@@ -185,7 +187,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     if (!member.isKnown(heir)) {
       return CompletableFuture.failedFuture(
-          new IllegalArgumentException("there is no member " + heir));
+          new IllegalArgumentException(heir + " is not a member of this cluster"));
     }
     return new LeadershipTransfer(config, member).to(heir, TRANSFER);
   }
@@ -299,7 +301,10 @@ public final class AtomixLog implements ReplicatedLog {
   public void publish(byte[] newNotice) {
     if (newNotice.length > MAX_NOTICE_BYTES) {
       throw new IllegalArgumentException(
-          "a notice of " + newNotice.length + " bytes; the most are " + MAX_NOTICE_BYTES);
+          "the member status message has "
+              + newNotice.length
+              + " bytes, but the limit is "
+              + MAX_NOTICE_BYTES);
     }
     notice = newNotice.clone();
     Member member = started;
@@ -325,7 +330,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     if (other.equals(config.member()) || !member.isKnown(other)) {
       return CompletableFuture.failedFuture(
-          new IllegalArgumentException("there is no other member " + other));
+          new IllegalArgumentException(other + " is not one of the other members of this cluster"));
     }
     return member.questions.ask(other, question);
   }
@@ -350,7 +355,7 @@ public final class AtomixLog implements ReplicatedLog {
         new LeadershipTransfer(config, member).handOver(HAND_OVER);
       }
     } finally {
-      member.end("the log is closed", false);
+      member.end("the Raft log is closed", false);
     }
   }
 
@@ -358,11 +363,12 @@ public final class AtomixLog implements ReplicatedLog {
   public void abort() {
     Member member = started;
     if (member != null) {
-      member.end("the log was aborted", true);
+      member.end("the Raft log was aborted", true);
     }
   }
 
   private static <T> CompletableFuture<T> notRunning() {
-    return CompletableFuture.failedFuture(new LogUnavailableException("the log is not running"));
+    return CompletableFuture.failedFuture(
+        new LogUnavailableException("the Raft log is not running"));
   }
 }

@@ -37,7 +37,10 @@ public record AtomixTuning(
   public AtomixTuning {
     if (segmentBytes < MIN_SEGMENT_BYTES) {
       throw new IllegalArgumentException(
-          "segments of " + segmentBytes + " bytes are below " + MIN_SEGMENT_BYTES);
+          "the log segment size of "
+              + segmentBytes
+              + " bytes is below the minimum of "
+              + MIN_SEGMENT_BYTES);
     }
   }
 

@@ -41,7 +41,9 @@ final class CheckQuorum {
   void tick(long now) {
     boolean leads = context.getRole() == RaftServer.Role.LEADER;
     if (silence.tooLong(!leads || majorityResponds.getAsBoolean(), now)) {
-      log.warn("No majority has responded for {} ms. This leader steps down.", patience.toMillis());
+      log.warn(
+          "This leader has had no response from a quorum for {} ms and is stepping down.",
+          patience.toMillis());
       context.setLeader(null);
       context.transition(RaftServer.Role.FOLLOWER);
     }

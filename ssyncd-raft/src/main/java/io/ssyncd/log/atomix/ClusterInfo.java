@@ -79,7 +79,8 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static ClusterInfo decode(byte[] bytes) {
-    FieldReader from = new FieldReader("a cluster's state", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from =
+        new FieldReader("the cluster state message", bytes, MAX_BYTES).version(VERSION);
     return new ClusterInfo(
         from.flag(),
         from.i64(),

@@ -75,7 +75,8 @@ final class CommitNews {
   private void over(MemberId member, long index, @Nullable Throwable error) {
     underWay.remove(member);
     if (error != null) {
-      log.debug("{} is told of commits by a heartbeat", member, error);
+      log.debug(
+          "Cannot send the commit index to {}. The next heartbeat will carry it.", member, error);
     } else if (newest > index) {
       context.getThreadContext().execute(this::committed);
     }

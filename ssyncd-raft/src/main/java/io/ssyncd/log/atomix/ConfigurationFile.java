@@ -77,17 +77,20 @@ final class ConfigurationFile {
       if (kept == null) {
         copy.write(members(found));
       } else if (!Arrays.equals(kept, content(found))) {
-        log.warn("{} was not what was written last: it is made anew from {}", file, copy.path());
+        log.warn(
+            "The membership file {} differs from its backup copy. Restoring it from {}.",
+            file,
+            copy.path());
         rewrite(kept);
       }
     } catch (NoSuchFileException e) {
       if (kept == null) {
-        throw refused("it is missing beside a log");
+        throw refused("the file is missing although a Raft log exists");
       }
-      log.warn("{} is missing: it is made anew from {}", file, copy.path());
+      log.warn("The membership file {} is missing. Restoring it from {}.", file, copy.path());
       rewrite(kept);
     } catch (IOException e) {
-      throw new LogRefusedException(file + " cannot be read: " + e, e);
+      throw new LogRefusedException("Cannot read the membership file " + file + ": " + e, e);
     } catch (UncheckedIOException e) {
       throw new LogRefusedException(String.valueOf(e.getMessage()), e);
     }
@@ -98,7 +101,10 @@ final class ConfigurationFile {
     try {
       return copy.read();
     } catch (UncheckedIOException e) {
-      log.warn("{} has to do: {}", file, e.getMessage());
+      log.warn(
+          "Using the membership file {} without its backup copy, which is unreadable: {}.",
+          file,
+          e.getMessage());
       return null;
     }
   }
@@ -110,13 +116,18 @@ final class ConfigurationFile {
       // If the power goes now, the next start does it again.
       Files.write(file, bytes.array());
     } catch (IOException e) {
-      throw new LogRefusedException(file + " cannot be written: " + e, e);
+      throw new LogRefusedException("Cannot write the membership file " + file + ": " + e, e);
     }
   }
 
   private LogRefusedException refused(String problem) {
     return new LogRefusedException(
-        file + " does not say who the members are: " + problem + ". " + Rejoin.text(directory));
+        "Cannot read the member list from "
+            + file
+            + ": "
+            + problem
+            + ". "
+            + Rejoin.text(directory));
   }
 
   /** The members in a file that makes sense. */
@@ -144,24 +155,28 @@ final class ConfigurationFile {
   private static @Nullable String problem(byte[] bytes) {
     byte[] encoded = content(bytes);
     if (encoded == null) {
-      return "its header is damaged, or it is cut";
+      return "the file is truncated or its header is damaged";
     }
     try {
       Configuration found = Serializer.using(RaftTypes.STORAGE).decode(encoded);
       return problem(found);
     } catch (RuntimeException e) {
       // Whatever the serializer makes of bytes that it did not write.
-      return "it cannot be decoded (" + e + ")";
+      return "the file cannot be decoded (" + e + ")";
     }
   }
 
   private static @Nullable String problem(Configuration found) {
     if (found.index() < 0 || found.term() < 0 || found.members().isEmpty()) {
-      return "index " + found.index() + ", term " + found.term();
+      return "the member list is empty, or its index ("
+          + found.index()
+          + ") or term ("
+          + found.term()
+          + ") is negative";
     }
     for (RaftMember member : found.members()) {
       if (!NAME.matcher(member.memberId().id()).matches() || member.getType() == null) {
-        return "a member without a name or a type";
+        return "a member has an invalid name or no type";
       }
     }
     return null;

@@ -50,7 +50,7 @@ final class Configurations {
       this.present = RaftClusterContext.class.getDeclaredField("configuration");
       present.setAccessible(true);
     } catch (NoSuchFieldException e) {
-      throw new IllegalStateException("another Atomix than 3.1.12", e);
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
     }
   }
 
@@ -82,7 +82,10 @@ final class Configurations {
     if (now == null || request.term() != context.getTerm() || request.index() >= now.index()) {
       return;
     }
-    log.info("back from the configuration of entry {} to {}", now.index(), request.index());
+    log.info(
+        "Rolling back the Raft membership from log entry {} to log entry {} to match the leader.",
+        now.index(),
+        request.index());
     try {
       present.set(context.getCluster(), null);
     } catch (IllegalAccessException e) {
@@ -118,7 +121,7 @@ final class Configurations {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(true);
       } catch (IOException e) {
-        throw new UncheckedIOException("syncing " + file, e);
+        throw new UncheckedIOException("cannot sync " + file + " to disk", e);
       }
     }
     keptIndex = now.index();

@@ -155,15 +155,15 @@ final class Embedding {
             System.nanoTime());
     parts =
         new TickParts(guards.counters().failedTicks)
-            .add("what is committed", commits::tick)
-            .add("the view of the cluster", this::observe)
-            .add("who leads", liveness::tick)
-            .add("the leader's quorum", () -> quorum.tick(System.nanoTime()))
-            .add("the readers of the log", readers::tick)
-            .add("the leader's log reader", () -> LeaderLogReader.advance(context))
-            .add("the snapshots", snapshots::tick)
-            .add("the change of members", reconfiguration::tick)
-            .add("the ledger", this::note);
+            .add("check the commit index", commits::tick)
+            .add("update the cluster view", this::observe)
+            .add("check that a leader exists", liveness::tick)
+            .add("check the leader's quorum", () -> quorum.tick(System.nanoTime()))
+            .add("update the log readers", readers::tick)
+            .add("advance the leader's log reader", () -> LeaderLogReader.advance(context))
+            .add("take snapshots", snapshots::tick)
+            .add("apply membership changes", reconfiguration::tick)
+            .add("record acknowledged entries", this::note);
   }
 
   /** A member that is silent for longer counts as failed; Atomix would wait up to 5 s. */
@@ -221,7 +221,7 @@ final class Embedding {
                     .orElseGet(
                         () ->
                             CompletableFuture.failedFuture(
-                                new LogUnavailableException("the log is closed"))));
+                                new LogUnavailableException("the Raft log is closed"))));
   }
 
   /** Runs a task on the server's thread; empty if it comes to null. */
@@ -233,7 +233,7 @@ final class Embedding {
     try {
       guards.ledger().note();
     } catch (IOException e) {
-      throw guards.halt().now("the log's ledger could not be written: " + e, e);
+      throw guards.halt().now("cannot record the last acknowledged log entry on disk: " + e, e);
     }
   }
 
@@ -275,7 +275,7 @@ final class Embedding {
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
         ? new LeadershipTakeover(context).lead()
         : CompletableFuture.failedFuture(
-            new IllegalStateException("this member does not vote (yet)"));
+            new IllegalStateException("this member is not a voter yet"));
   }
 
   /** Returns whether {@link #lead} was called recently enough to explain an election. */
@@ -290,33 +290,33 @@ final class Embedding {
 
   /** Stops and closes the files; what cannot be ended in order is logged, and all else is. */
   void stop(Duration timeout) {
-    Ending ending = new Ending("the server of " + name);
+    Ending ending = new Ending("the Raft server of " + name);
     onItsThread(
         ending,
         () ->
             closeFiles(
                 ending
-                    .step("its tick", this::endTicking)
-                    .step("its role", () -> context.transition(RaftServer.Role.INACTIVE))),
+                    .step("the periodic tasks", this::endTicking)
+                    .step("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
         timeout);
-    ending.step("its view", () -> onView.accept(view)).done();
+    ending.step("the cluster view", () -> onView.accept(view)).done();
   }
 
   /** Stops at once: no role is left in good order. */
   void abort(Duration timeout) {
-    Ending ending = new Ending("the server of " + name);
+    Ending ending = new Ending("the Raft server of " + name);
     onItsThread(ending, () -> closeFiles(ending), timeout);
     ending.done();
   }
 
   private void onItsThread(Ending ending, Runnable end, Duration timeout) {
     ending.step(
-        "its thread",
+        "the Raft thread",
         () -> {
           try {
             thread.run(end, timeout);
           } catch (TimeoutException e) {
-            log.warn("the server's thread did not stop within {} ms", timeout.toMillis());
+            log.warn("The Raft server's thread did not stop within {} ms.", timeout.toMillis());
           }
         });
     snapshots.end();
@@ -334,8 +334,8 @@ final class Embedding {
   private void closeFiles(Ending ending) {
     closed = true;
     ending
-        .step("its cluster", context.getCluster()::close)
-        .step("its files", context::close)
-        .step("its runway", guards.runway()::close);
+        .step("the Raft membership", context.getCluster()::close)
+        .step("the Raft files", context::close)
+        .step("the log segment preallocator", guards.runway()::close);
   }
 }

@@ -31,7 +31,7 @@ final class Ending {
     try {
       step.run();
     } catch (RuntimeException | Error e) {
-      failed(new IllegalStateException(part + " did not end in order: " + e, e));
+      failed(new IllegalStateException("cannot shut down " + part + ": " + e, e));
     }
     return this;
   }
@@ -51,7 +51,7 @@ final class Ending {
    */
   synchronized @Nullable Throwable done() {
     if (first != null) {
-      log.error("{} did not end in order", what, first);
+      log.error("An error occurred while shutting down {}.", what, first);
     }
     return first;
   }

@@ -23,7 +23,7 @@ final class FieldReader {
     this.what = what;
     this.from = ByteBuffer.wrap(bytes);
     if (bytes.length > most) {
-      throw wrong("of " + bytes.length + " bytes");
+      throw wrong("is too long (" + bytes.length + " bytes)");
     }
   }
 
@@ -31,7 +31,7 @@ final class FieldReader {
   FieldReader version(int known) {
     int version = u8();
     if (version != known) {
-      throw wrong("of version " + version);
+      throw wrong("has the unsupported version " + version);
     }
     return this;
   }
@@ -56,7 +56,7 @@ final class FieldReader {
   <T> T oneOf(T[] all) {
     int which = u8();
     if (which >= all.length) {
-      throw wrong("with " + which + " for one of " + all.length);
+      throw wrong("has the code " + which + " in a field with only " + all.length + " values");
     }
     return all[which];
   }
@@ -88,7 +88,7 @@ final class FieldReader {
   SortedMap<String, MemberAddress> members() {
     int count = u8();
     if (count > LogConfig.MAX_MEMBERS) {
-      throw wrong("with " + count + " members");
+      throw wrong("lists too many members (" + count + ")");
     }
     SortedMap<String, MemberAddress> members = new TreeMap<>();
     for (int i = 0; i < count; i++) {
@@ -100,13 +100,13 @@ final class FieldReader {
   /** Demands that nothing is left. */
   void end() {
     if (from.hasRemaining()) {
-      throw wrong("with " + from.remaining() + " bytes too many");
+      throw wrong("has " + from.remaining() + " unexpected trailing bytes");
     }
   }
 
   private ByteBuffer next(int length) {
     if (length > from.remaining()) {
-      throw wrong("cut after " + from.limit() + " bytes");
+      throw wrong("is truncated after " + from.limit() + " bytes");
     }
     return from;
   }

@@ -41,7 +41,8 @@ final class FieldWriter {
   FieldWriter name(String value) {
     byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > 255) {
-      throw new IllegalArgumentException("a name of " + bytes.length + " bytes; 1 to 255 may be");
+      throw new IllegalArgumentException(
+          "a name must have 1 to 255 bytes, but has " + bytes.length);
     }
     return u8(bytes.length).bytes(bytes);
   }

@@ -65,7 +65,7 @@ final class FirstComer implements Introductions {
   private synchronized Introduced answer(Introduction who, InetAddress at) {
     if (!ADDRESS.matcher(who.address().host()).matches() || isAnywhere(who.address())) {
       // Every member would look such a name up, or find itself.
-      throw new IllegalArgumentException("an introduction from no address");
+      throw new IllegalArgumentException("the join request does not contain a usable address");
     }
     SortedMap<String, MemberAddress> members = membership.roster().members();
     String wish = NAME.matcher(who.name()).matches() ? who.name() : "node";
@@ -73,7 +73,11 @@ final class FirstComer implements Introductions {
       return of(
           Introduced.Code.OTHER_CLUSTER,
           wish,
-          "this is cluster " + config.cluster() + ", not " + who.cluster().get());
+          config.member()
+              + " belongs to cluster "
+              + config.cluster()
+              + ", not "
+              + who.cluster().get());
     }
     String known = memberAt(members, who.address());
     if (known != null) {
@@ -81,7 +85,11 @@ final class FirstComer implements Introductions {
           ? of(
               Introduced.Code.OPERATOR,
               wish,
-              who.address().text() + " is the address of " + known + ", which was asked")
+              "the joining host's address "
+                  + who.address().text()
+                  + " already belongs to "
+                  + known
+                  + ", which received the join request")
           : of(Introduced.Code.MEMBER, known, "");
     }
     if (who.cluster().isPresent() || members.size() > 1 || !membership.inside() || isOver()) {
@@ -90,20 +98,20 @@ final class FirstComer implements Introductions {
           Introduced.Code.OPERATOR,
           as,
           who.address().text()
-              + " is the address of no member, and another came first: ssyncdctl member add "
+              + " is not a member's address, and only the first host can join automatically; to add"
+              + " this host, run `ssyncdctl member add "
               + as
               + " "
               + who.address().text()
-              + " on "
-              + config.member()
-              + " takes it in");
+              + "` on "
+              + config.member());
     }
     String as = freeName(members, wish);
     if (!busy) {
       busy = true;
       take(as, who.address(), at);
     }
-    return of(Introduced.Code.LATER, as, as + " is being taken in");
+    return of(Introduced.Code.LATER, as, as + " is being added to the cluster");
   }
 
   private boolean isOver() {
@@ -111,7 +119,10 @@ final class FirstComer implements Introductions {
   }
 
   private void take(String name, MemberAddress address, InetAddress at) {
-    log.info("{} at {} is the first to come: it is taken in", name, address.text());
+    log.info(
+        "Adding {} at {} to the cluster because it is the first host that requested to join.",
+        name,
+        address.text());
     var unused =
         knownHere(at)
             .thenCompose(done -> change.apply(new RosterChange.Put(name, address)))
@@ -124,10 +135,14 @@ final class FirstComer implements Introductions {
       try {
         first.write(name.getBytes(StandardCharsets.UTF_8));
       } catch (UncheckedIOException e) {
-        log.error("that {} came first is not kept: {}", name, e.getMessage());
+        log.error(
+            "Cannot record on disk that {} was the first host to join: {}.", name, e.getMessage());
       }
     } else {
-      log.info("{} is not taken in yet: {}; it asks again", name, error.getMessage());
+      log.info(
+          "Cannot add {} to the cluster yet: {}. That host will retry its join request.",
+          name,
+          error.getMessage());
     }
   }
 

@@ -71,7 +71,7 @@ final class GuardedLogWriter extends RaftLogWriter {
     try {
       step.run();
     } catch (IOException e) {
-      throw halt.now("the log could not be written: " + e, e);
+      throw halt.now("cannot write to the Raft log: " + e, e);
     }
   }
 
@@ -87,7 +87,7 @@ final class GuardedLogWriter extends RaftLogWriter {
     } catch (StorageException | InternalError e) {
       // No space for a new file, or within a mapped one: SIGBUS, as the virtual machine tells it.
       // Atomix would lead on, take snapshots of its own, and answer nobody.
-      throw halt.now("the log could not be written, probably for want of disk space: " + e, e);
+      throw halt.now("cannot write to the Raft log, probably because the disk is full: " + e, e);
     }
     end.reached(entry.term(), appended.index());
     syncer.written();
@@ -97,7 +97,7 @@ final class GuardedLogWriter extends RaftLogWriter {
 
   @Override
   public void append(Indexed<RaftLogEntry> entry) {
-    throw new UnsupportedOperationException("no role of Atomix' appends at an index");
+    throw new UnsupportedOperationException("appending at a given log index is not supported");
   }
 
   @Override
@@ -105,7 +105,10 @@ final class GuardedLogWriter extends RaftLogWriter {
     if (index < to.getLastIndex()) {
       if (index < committed.getAsLong()) {
         // Atomix would say so as well, but only after the ledger was lowered.
-        throw new IndexOutOfBoundsException("index " + index + " is committed: it is not cut");
+        throw new IndexOutOfBoundsException(
+            "cannot truncate the Raft log at index "
+                + index
+                + " because committed entries would be lost");
       }
       cut(index);
       to.truncate(index);

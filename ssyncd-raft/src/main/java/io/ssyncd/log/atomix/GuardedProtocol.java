@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 final class GuardedProtocol extends ForwardingServerProtocol {
   /** Members are changed by {@link Reconfiguration}, not by whoever asks. */
-  private static final String OPERATOR = "members are added by an operator";
+  private static final String OPERATOR = "only an operator can change the membership";
 
   private static final Logger log = LoggerFactory.getLogger(GuardedProtocol.class);
 
@@ -110,13 +110,15 @@ final class GuardedProtocol extends ForwardingServerProtocol {
 
   private static <T> CompletableFuture<T> barred() {
     return CompletableFuture.failedFuture(
-        new IllegalStateException("not by one that may not lead, or does not lead now"));
+        new IllegalStateException(
+            "the Raft request was not sent because this member is not the leader or may not become"
+                + " leader"));
   }
 
   private Standing standing() {
     Standing now = standing;
     if (now == null) {
-      throw new IllegalStateException("the server is not open");
+      throw new IllegalStateException("the Raft server is not running");
     }
     return now;
   }
@@ -165,7 +167,7 @@ final class GuardedProtocol extends ForwardingServerProtocol {
       return now != null && now.inPlace()
           ? handler.apply(request)
           : CompletableFuture.failedFuture(
-              new IllegalStateException("this member has no place in its cluster yet"));
+              new IllegalStateException("this member has not joined its cluster yet"));
     };
   }
 
@@ -230,7 +232,9 @@ final class GuardedProtocol extends ForwardingServerProtocol {
                         may ->
                             may
                                 ? handler.apply(request)
-                                : refused(TransferResponse.builder(), "the heir is behind"))));
+                                : refused(
+                                    TransferResponse.builder(),
+                                    "the successor has not caught up with the leader's log"))));
   }
 
   private CompletableFuture<AppendResponse> kept(AppendRequest request, AppendResponse answer) {
@@ -266,7 +270,9 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     local.join = handler;
     super.registerJoinHandler(
         request -> {
-          log.warn("{} asked to join by itself: refused", request.member().memberId());
+          log.warn(
+              "Refused a Raft join request from {}. Only `ssyncdctl member add` can add a member.",
+              request.member().memberId());
           return refused(JoinResponse.builder(), OPERATOR);
         });
   }
@@ -302,7 +308,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
         request ->
             TableType.has(request)
                 ? handler.apply(request)
-                : refused(OpenSessionResponse.builder(), "there is no such service"));
+                : refused(
+                    OpenSessionResponse.builder(), "the requested Raft service does not exist"));
   }
 
   @Override

@@ -26,7 +26,7 @@ public final class Introduce {
     try {
       return Introduced.decode(answer);
     } catch (IllegalArgumentException e) {
-      throw new IOException("the answer to the introduction is " + e.getMessage(), e);
+      throw new IOException("the join request got an invalid response: " + e.getMessage(), e);
     }
   }
 }

@@ -59,7 +59,7 @@ public record Introduced(
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static Introduced decode(byte[] bytes) {
-    FieldReader from = new FieldReader("an answer", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from = new FieldReader("the join response", bytes, MAX_BYTES).version(VERSION);
     return new Introduced(
         from.oneOf(Code.values()), from.name(), from.name(), from.members(), from.text(from.u16()));
   }

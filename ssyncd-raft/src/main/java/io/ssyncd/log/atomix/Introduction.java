@@ -28,7 +28,7 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static Introduction decode(byte[] bytes) {
-    FieldReader from = new FieldReader("an introduction", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from = new FieldReader("the join request", bytes, MAX_BYTES).version(VERSION);
     return new Introduction(
         from.flag() ? Optional.of(from.name()) : Optional.empty(), from.name(), from.address());
   }

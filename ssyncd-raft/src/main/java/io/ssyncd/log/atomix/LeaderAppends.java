@@ -23,7 +23,7 @@ final class LeaderAppends {
       appender = LeaderRole.class.getDeclaredField("appender");
       commit = appender.getType().getDeclaredMethod("commitEntries");
     } catch (ReflectiveOperationException e) {
-      throw new IllegalStateException("another Atomix than 3.1.12", e);
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
     }
     role.setAccessible(true);
     appender.setAccessible(true);

@@ -70,7 +70,7 @@ final class LeadershipTakeover {
   private CompletableFuture<Void> lead(long until) {
     return heard(until)
         .thenComposeAsync(
-            known -> known ? takeOver(until) : failed("no leader is known whose place to take"),
+            known -> known ? takeOver(until) : failed("no current leader is known"),
             context.getThreadContext())
         .exceptionallyCompose(
             error ->
@@ -87,14 +87,14 @@ final class LeadershipTakeover {
   private CompletableFuture<Void> takeOver(long until) {
     RaftMember leader = context.getLeader();
     if (leader == null) {
-      return failed("the leader was lost");
+      return failed("contact with the leader was lost");
     }
     if (leader.memberId().equals(self)) {
       return CompletableFuture.completedFuture(null);
     }
     if (former != null && !leader.memberId().equals(former)) {
       passedOver = true;
-      return failed(leader.memberId() + " was elected instead of it, in term " + context.getTerm());
+      return failed(leader.memberId() + " was elected instead, in term " + context.getTerm());
     }
     return context
         .getProtocol()
@@ -104,15 +104,15 @@ final class LeadershipTakeover {
 
   private CompletableFuture<Void> stand(RaftMember before, TransferResponse answer, long until) {
     if (answer.status() != RaftResponse.Status.OK) {
-      return failed(before.memberId() + " goes on leading: " + why(answer.error()));
+      return failed(before.memberId() + " remains the leader: " + why(answer.error()));
     }
     former = before.memberId();
     RaftMember now = context.getLeader();
     if (now != null && !now.memberId().equals(before.memberId())) {
-      return failed(now.memberId() + " leads now");
+      return failed(now.memberId() + " is now the leader");
     }
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
-      return failed("an election is under way");
+      return failed("an election is in progress");
     }
     context.transition(RaftServer.Role.CANDIDATE); // in a new term, which has no leader yet
     return heard(until).thenComposeAsync(this::elected, context.getThreadContext());
@@ -122,7 +122,8 @@ final class LeadershipTakeover {
     if (context.isLeader()) {
       return CompletableFuture.completedFuture(null);
     }
-    return failed(known ? "another member was elected" : "nobody was elected in time");
+    return failed(
+        known ? "another member was elected" : "no leader was elected before the timeout");
   }
 
   /** Done with true once a leader is known, with false if none is until then. */

@@ -61,7 +61,7 @@ final class LeadershipTransfer {
             error ->
                 CompletableFuture.failedFuture(
                     new LogUnavailableException(
-                        heir + " did not take the lead: " + why(error, timeout), error)));
+                        heir + " did not become leader: " + why(error, timeout), error)));
   }
 
   /** For operators: not the names of the classes that failed. */
@@ -69,7 +69,7 @@ final class LeadershipTransfer {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     if (cause instanceof TimeoutException) {
-      return "no majority followed it within " + timeout.toMillis() + " ms";
+      return "a quorum did not accept the new leader within " + timeout.toMillis() + " ms";
     }
     return cause.getMessage() == null ? cause.toString() : cause.getMessage();
   }
@@ -122,7 +122,7 @@ final class LeadershipTransfer {
       Thread.currentThread().interrupt();
       return true;
     } catch (ExecutionException | TimeoutException e) {
-      log.info("{} did not take over: {}", heir, String.valueOf(e.getMessage()));
+      log.info("The leadership transfer to {} failed: {}.", heir, String.valueOf(e.getMessage()));
       return false;
     }
   }

@@ -68,7 +68,7 @@ final class LineRequests {
         kept ->
             Arrays.stream(kept.sessionIds()).anyMatch(id -> id == session)
                 ? new Answer.Done(session, NONE)
-                : new Answer.Gone("session " + session + " has expired"));
+                : new Answer.Gone("Raft client session " + session + " has expired"));
   }
 
   /** Closes a session: none of its commands is applied after this. */
@@ -108,7 +108,7 @@ final class LineRequests {
 
   private static Answer refusal(RaftError error) {
     if (error == null) {
-      return new Answer.Later("no reason was given", true);
+      return new Answer.Later("the Raft server refused the request without a reason", true);
     }
     return switch (error.type()) {
       case ILLEGAL_MEMBER_STATE -> new Answer.Later(error.toString(), false);

@@ -66,7 +66,8 @@ final class Liveness {
   private void stand() {
     if (context.getRole() == RaftServer.Role.FOLLOWER && !leaderIsHeard()) {
       log.warn(
-          "no leader, and this member may not stand before it has applied index {}: it stands now",
+          "No leader is reachable. This member is starting an election although it has not yet"
+              + " applied the Raft log up to index {}.",
           context.getFirstCommitIndex());
       context.transition(RaftServer.Role.CANDIDATE);
     }

@@ -34,6 +34,6 @@ final class LocalServer {
 
   private static <Q, A> Function<Q, CompletableFuture<A>> absent() {
     return request ->
-        CompletableFuture.failedFuture(new IllegalStateException("the server is not open"));
+        CompletableFuture.failedFuture(new IllegalStateException("the Raft server is not running"));
   }
 }

@@ -43,10 +43,12 @@ final class LogFiles {
     try {
       create(directory.toAbsolutePath());
       if (!DiskErrors.isAccessible(directory, AccessMode.WRITE)) {
-        throw new LogRefusedException(directory + " cannot be the log's directory: not writable");
+        throw new LogRefusedException(
+            "The Raft log directory " + directory + " is not writable. Check its owner and mode.");
       }
     } catch (IOException e) {
-      throw new LogRefusedException(directory + " cannot be the log's directory: " + e, e);
+      throw new LogRefusedException(
+          "Cannot use " + directory + " as the Raft log directory: " + e, e);
     }
   }
 
@@ -58,7 +60,7 @@ final class LogFiles {
     } catch (NoSuchFileException firstStart) {
       // Atomix creates it.
     } catch (IOException e) {
-      throw new LogRefusedException(lock + " cannot be read: " + e, e);
+      throw new LogRefusedException("Cannot read the lock file " + lock + ": " + e, e);
     }
   }
 
@@ -83,7 +85,7 @@ final class LogFiles {
     try {
       replaced().delete();
     } catch (IOException e) {
-      throw new LogRefusedException(directory + " cannot be cleaned up: " + e, e);
+      throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
     }
     requireReadableLock();
     SnapshotCheck snapshots = new SnapshotCheck(directory);
@@ -96,7 +98,11 @@ final class LogFiles {
       snapshots.requireNoDiskError();
       throw snapshots.damage() == null
           ? e
-          : new LogRefusedException(snapshots.damage() + ". Without it: " + e.getMessage(), e);
+          : new LogRefusedException(
+              snapshots.damage()
+                  + ". This member cannot start without that snapshot. "
+                  + e.getMessage(),
+              e);
     }
     snapshots.setAside();
     if (last > 0) {

@@ -46,7 +46,8 @@ final class LogReading implements LogCursor {
   public CompletableFuture<LogSlice> next() {
     Embedding open = log;
     if (open == null) {
-      return CompletableFuture.failedFuture(new LogUnavailableException("the log is not running"));
+      return CompletableFuture.failedFuture(
+          new LogUnavailableException("the Raft log is not running"));
     }
     return open.onLog(from -> part(from, open.commitIndex()))
         .orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS);

@@ -43,7 +43,9 @@ final class LostLogGuard {
     if (!own.reaches(end)) {
       return false;
     }
-    log.info("the log is filled up to entry {}: this member votes as others do", own.index());
+    log.info(
+        "This member has copied the Raft log up to entry {} and votes normally again.",
+        own.index());
     file.delete();
     owed = null;
     return true;

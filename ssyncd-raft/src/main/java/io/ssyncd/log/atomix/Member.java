@@ -160,7 +160,7 @@ final class Member {
     if (config.pairing().isPresent()) {
       transport.introduce(new FirstComer(config, membership, put -> change(put, false)));
     }
-    log.info("{} listens on {}", config.member(), transport.boundAddress());
+    log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
   }
 
   /** Changes the members, by the leader. */
@@ -193,7 +193,10 @@ final class Member {
     if (peer == null || address == null || !peer.isOutboundBlocked()) {
       return failure;
     }
-    return (failure == null ? "its responses do not arrive" : failure)
+    return (failure == null
+            ? "; that member can connect to this host, so check whether a firewall on either host"
+                  + " blocks port  in one direction"
+            : failure)
         + ". It can connect to this host, so check whether a firewall on either host blocks port "
         + address.port()
         + " in one direction";
@@ -204,12 +207,12 @@ final class Member {
     String self = config.member();
     if (!membership.inside()) {
       return self
-          + " was taken out of the cluster and takes no part; to have it back: ssyncdctl member add"
-          + " "
+          + " was removed from the cluster and no longer replicates; to add it again, run"
+          + " `ssyncdctl member add "
           + self
           + " "
           + config.self().text()
-          + " on a member";
+          + "` on a current member";
     }
     String refused = transport.outside();
     if (refused == null || embedding.view().leader() != null) {
@@ -217,19 +220,19 @@ final class Member {
     }
     if (transport.gone()) {
       return refused
-          + "; what this member knew as "
+          + "; this member's former cluster "
           + config.cluster()
-          + " has an end: it takes part again once it is started with an empty directory instead of"
-          + " "
+          + " no longer exists; to join the new cluster, restart this member with an empty"
+          + " directory in place of "
           + config.directory();
     }
     return refused
-        + "; it was taken out, or not taken in yet: ssyncdctl member add "
+        + "; this host was removed or has not been added yet; to add it, run `ssyncdctl member add "
         + self
         + " "
         + config.self().text()
         + (config.self().witness() ? " --witness" : "")
-        + " on a member";
+        + "` on a current member";
   }
 
   private void seen(View view) {
@@ -255,7 +258,7 @@ final class Member {
     try {
       announcer.halted(why);
     } finally {
-      end("the log has halted: " + why, false);
+      end("the Raft log has halted: " + why, false);
     }
   }
 
@@ -309,20 +312,20 @@ final class Member {
 
   private void takeApart(String why, boolean abruptly) {
     Throwable unused =
-        new Ending("the log of " + config.member())
-            .step("what waits for an answer", () -> line.close(why))
-            .step("its probes", peers::stop)
-            .step("its changes of the members", changeClient::stop)
-            .step("its admission", admission::stop)
-            .step("its server", () -> stopServer(abruptly))
-            .step("its transport", () -> transport.stop(STOP))
-            .step("the peers' thread", peersThread::shutdownNow)
-            .step("the line's thread", lineThread::shutdown)
-            .step("the disk's thread", syncThread::shutdown)
-            .step("its ledgers", ledgers::close)
-            .step("the listener's thread", listenerThread::shutdown)
+        new Ending("the Raft log of " + config.member())
+            .step("the pending requests", () -> line.close(why))
+            .step("the member probes", peers::stop)
+            .step("the membership change client", changeClient::stop)
+            .step("the join procedure", admission::stop)
+            .step("the Raft server", () -> stopServer(abruptly))
+            .step("the network transport", () -> transport.stop(STOP))
+            .step("the probe thread", peersThread::shutdownNow)
+            .step("the proposal thread", lineThread::shutdown)
+            .step("the disk sync thread", syncThread::shutdown)
+            .step("the vote and acknowledgement files", ledgers::close)
+            .step("the listener thread", listenerThread::shutdown)
             .done();
-    log.info("{} stopped: {}", config.member(), why);
+    log.info("{} stopped: {}.", config.member(), why);
   }
 
   private void stopServer(boolean abruptly) {

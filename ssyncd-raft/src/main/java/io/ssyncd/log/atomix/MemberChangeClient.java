@@ -38,7 +38,7 @@ final class MemberChangeClient {
         SUBJECT,
         (from, bytes) -> {
           FieldReader request =
-              new FieldReader("a request to change the members", bytes, 1 + RosterChange.MAX_BYTES);
+              new FieldReader("the membership change request", bytes, 1 + RosterChange.MAX_BYTES);
           boolean force = request.flag();
           return decide(RosterChange.decode(request.rest()), force)
               .thenApply(MemberChangeResult::encode);
@@ -83,8 +83,7 @@ final class MemberChangeClient {
     if (leader == null) {
       answer =
           CompletableFuture.completedFuture(
-              MemberChangeResult.elsewhere(
-                  "no majority is in reach: the members cannot be changed"));
+              MemberChangeResult.elsewhere("the membership cannot be changed without a quorum"));
     } else if (asked.change() instanceof RosterChange.Remove remove
         && remove.name().equals(leader)) {
       answer = handOver(leader);
@@ -113,7 +112,7 @@ final class MemberChangeClient {
       Asked asked, @Nullable MemberChangeResult result, @Nullable Throwable error) {
     if (result == null) {
       asked.doubtful().set(true);
-      again(asked, "the leader did not answer: " + reason(error));
+      again(asked, "the leader did not respond: " + reason(error));
       return;
     }
     if (result.code() == MemberChangeResult.Code.REFUSED
@@ -150,14 +149,15 @@ final class MemberChangeClient {
     if (heir == null) {
       return CompletableFuture.completedFuture(
           member.members().size() == 1
-              ? MemberChangeResult.refused(
-                  leader + " is the last voter: without it there is no cluster")
+              ? MemberChangeResult.refused(leader + " is the last voter and cannot be removed")
               : MemberChangeResult.unavailable(
-                  leader + " leads, and no other voter is in reach to lead instead"));
+                  leader
+                      + " is the leader and cannot be removed, because no other voter is reachable"
+                      + " to succeed it"));
     }
     return transfer
         .to(heir, Duration.ofSeconds(5))
-        .thenApply(done -> MemberChangeResult.elsewhere(heir + " leads now"));
+        .thenApply(done -> MemberChangeResult.elsewhere(heir + " is now the leader"));
   }
 
   /** The leader's part. */
@@ -173,7 +173,9 @@ final class MemberChangeClient {
               return member.embedding.propose(change).thenCompose(done -> settled(change));
             })
         .exceptionally(
-            error -> MemberChangeResult.unavailable("not known to be committed: " + error));
+            error ->
+                MemberChangeResult.unavailable(
+                    "the membership change may or may not have been committed: " + error));
   }
 
   private CompletableFuture<MemberChangeResult> settled(RosterChange change) {
@@ -196,7 +198,8 @@ final class MemberChangeClient {
                   } else if (System.nanoTime() - until >= 0 || member.peersThread.isShutdown()) {
                     settled.complete(
                         MemberChangeResult.unavailable(
-                            "it is decided, but not yet in effect; the leader goes on with it"));
+                            "the membership change is committed but not yet in effect; the leader"
+                                + " will complete it automatically"));
                   } else {
                     var unusedTimer =
                         member.peersThread.schedule(

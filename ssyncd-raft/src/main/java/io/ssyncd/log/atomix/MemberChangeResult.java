@@ -44,7 +44,7 @@ record MemberChangeResult(Code code, String text) {
   }
 
   static MemberChangeResult decode(byte[] bytes) {
-    FieldReader from = new FieldReader("a result of a change of members", bytes, MAX_BYTES);
+    FieldReader from = new FieldReader("the membership change response", bytes, MAX_BYTES);
     return new MemberChangeResult(
         from.oneOf(Code.values()), new String(from.rest(), StandardCharsets.UTF_8));
   }

@@ -33,7 +33,8 @@ final class MemberChanges {
   /** Why a change may not be proposed; null if it may. */
   @Nullable MemberChangeResult objection(RosterChange change, boolean force) {
     if (!work.ready() || membership.roster().index() == 0) {
-      return MemberChangeResult.elsewhere(config.member() + " does not lead, or not yet");
+      return MemberChangeResult.elsewhere(
+          config.member() + " is not the leader, or is not ready to lead yet");
     }
     if (change instanceof RosterChange.Put put) {
       MemberChangeResult not = adding(put.name(), put.address());
@@ -42,7 +43,7 @@ final class MemberChanges {
       MemberChangeResult not = underWay(remove.name());
       return not != null ? not : removing(remove.name(), force);
     }
-    return MemberChangeResult.refused("members are added and removed, nothing else");
+    return MemberChangeResult.refused("a membership change must add or remove a member");
   }
 
   /** Whether a change that was committed to the roster has become Raft's configuration. */
@@ -67,12 +68,13 @@ final class MemberChanges {
     for (String other : all) {
       RaftMember member = configured.get(other);
       if (!roster.contains(other)) {
-        return MemberChangeResult.unavailable(other + " is being taken out: try again when it is");
+        return MemberChangeResult.unavailable(
+            other + " is still being removed; retry when the removal is complete");
       }
       if (member == null || member.getType() != RaftMember.Type.ACTIVE) {
         return MemberChangeResult.unavailable(
             other
-                + " was added and does not vote yet: try again when it runs and has caught up, or"
+                + " was added but does not vote yet; retry when it is running and has caught up, or"
                 + " remove it");
       }
     }
@@ -82,25 +84,34 @@ final class MemberChanges {
   private @Nullable MemberChangeResult adding(String name, MemberAddress address) {
     if (!NAME.matcher(name).matches()) {
       return MemberChangeResult.refused(
-          "a member's name is up to 63 letters, digits, dots, hyphens and underscores, not "
-              + name);
+          name
+              + " is not a valid member name; use up to 63 letters, digits, dots, hyphens and"
+              + " underscores");
     }
     SortedMap<String, MemberAddress> members = membership.roster().members();
     for (Map.Entry<String, MemberAddress> other : members.entrySet()) {
       if (!other.getKey().equals(name) && other.getValue().text().equals(address.text())) {
-        return MemberChangeResult.refused(address.text() + " is the address of " + other.getKey());
+        return MemberChangeResult.refused(
+            address.text() + " is already the address of " + other.getKey());
       }
     }
     MemberAddress known = members.get(name);
     if (known != null && known.witness() != address.witness()) {
       return MemberChangeResult.refused(
           name
-              + (known.witness() ? " is a witness" : " is no witness")
+              + (known.witness()
+                  ? (known.witness() ? " is already a witness" : " is already a balancer")
+                      + "; to change its type, remove the member and add it again"
+                  : " is no witness")
               + " already; to change that, remove it and add it again");
     }
     if (known == null && members.size() >= LogConfig.MAX_MEMBERS) {
       return MemberChangeResult.refused(
-          "there are " + members.size() + " members; the most are " + LogConfig.MAX_MEMBERS);
+          "the cluster already has "
+              + members.size()
+              + " members, and at most "
+              + LogConfig.MAX_MEMBERS
+              + " are supported");
     }
     return null;
   }
@@ -110,17 +121,17 @@ final class MemberChanges {
     Roster roster = membership.roster();
     if (!roster.contains(name) && !configured.containsKey(name)) {
       return MemberChangeResult.refused(
-          "there is no member " + name + "; there are " + roster.members().keySet());
+          name + " is not a member of this cluster; the members are " + roster.members().keySet());
     }
     if (name.equals(config.member())) {
-      return MemberChangeResult.elsewhere(name + " leads");
+      return MemberChangeResult.elsewhere(name + " is the leader");
     }
     SortedMap<String, MemberAddress> rest = new TreeMap<>(roster.members());
     rest.remove(name);
     rest.keySet().removeIf(other -> !votes(configured.get(other)));
     if (rest.values().stream().allMatch(MemberAddress::witness)) {
       return MemberChangeResult.refused(
-          name + " is the last voter that keeps sessions: without it there is no cluster");
+          name + " is the last voting balancer and cannot be removed");
     }
     return force || !votes(configured.get(name)) ? null : majority(name, rest);
   }
@@ -137,8 +148,8 @@ final class MemberChanges {
         ? null
         : MemberChangeResult.unavailable(
             String.format(
-                "without %s, %d of %s have to be in reach and %d would be: %s do not answer; remove"
-                    + " or repair those first, or say --force",
+                "removing %s would lose the quorum: %d of %s must be reachable, but only %d would"
+                    + " be; first repair or remove the unreachable members %s, or use --force",
                 name, needed, rest.keySet(), inReach, silent));
   }
 

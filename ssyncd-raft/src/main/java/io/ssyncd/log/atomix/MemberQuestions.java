@@ -23,18 +23,18 @@ final class MemberQuestions {
     transport.handle(
         SUBJECT,
         (from, question) -> {
-          checkSize("a question", question);
+          checkSize("the request", question);
           return by.answer(from, question)
               .thenApply(
                   answer -> {
-                    checkSize("an answer", answer);
+                    checkSize("the response", answer);
                     return answer;
                   });
         });
   }
 
   CompletableFuture<byte[]> ask(String member, byte[] question) {
-    checkSize("a question", question);
+    checkSize("the request", question);
     return transport
         .ask(member, SUBJECT, question, PATIENCE)
         .exceptionallyCompose(error -> CompletableFuture.failedFuture(unavailable(member, error)));
@@ -50,7 +50,11 @@ final class MemberQuestions {
   private static void checkSize(String what, byte[] bytes) {
     if (bytes.length > ReplicatedLog.MAX_TALK_BYTES) {
       throw new IllegalArgumentException(
-          what + " of " + bytes.length + " bytes; the most are " + ReplicatedLog.MAX_TALK_BYTES);
+          what
+              + " has "
+              + bytes.length
+              + " bytes, but the limit is "
+              + ReplicatedLog.MAX_TALK_BYTES);
     }
   }
 }

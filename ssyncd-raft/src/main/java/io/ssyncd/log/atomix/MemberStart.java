@@ -74,8 +74,8 @@ final class MemberStart {
       var unused = new Kryo().register(LogicalTimestamp.class);
     } catch (IllegalArgumentException e) {
       throw new LogRefusedException(
-          "this Java denies sun.misc.Unsafe, which the log needs: start it with"
-              + " --sun-misc-unsafe-memory-access=allow",
+          "This Java runtime denies access to sun.misc.Unsafe, which the Raft log needs. Start Java"
+              + " with --sun-misc-unsafe-memory-access=allow.",
           e);
     }
   }
@@ -85,11 +85,13 @@ final class MemberStart {
       FreeSpace.Look look = space.look();
       if (look.state() == FreeSpace.State.GONE) {
         throw new LogRefusedException(
-            space.text(look.bytes()) + "; make room, or lower the bound, then start again");
+            "Cannot start because "
+                + space.text(look.bytes())
+                + ". Free some disk space or lower cluster.min-free, then start ssyncd again.");
       }
     } catch (IOException e) {
       throw new LogRefusedException(
-          "the free space below " + space.directory() + " cannot be seen: " + e, e);
+          "Cannot determine the free disk space in " + space.directory() + ": " + e, e);
     }
   }
 
@@ -101,7 +103,7 @@ final class MemberStart {
     } catch (RuntimeException e) {
       transport.stop(STOP);
       throw new LogRefusedException(
-          "the log in " + config.directory() + " cannot be opened: " + e, e);
+          "Cannot open the Raft log in " + config.directory() + ": " + e, e);
     }
   }
 
@@ -121,13 +123,13 @@ final class MemberStart {
     } catch (UnknownHostException e) {
       throw new LogRefusedException(
           String.format(
-              "cannot listen on %s, the address of %s: this host knows no address of that name",
+              "Cannot listen on %s, the address of %s, because the host name does not resolve.",
               config.self().text(), config.member()),
           e);
     } catch (IOException | IllegalArgumentException e) {
       throw new LogRefusedException(
           String.format(
-              "cannot listen on %s, the address of %s: %s",
+              "Cannot listen on %s, the address of %s: %s.",
               config.self().text(), config.member(), e.getMessage()),
           e);
     }

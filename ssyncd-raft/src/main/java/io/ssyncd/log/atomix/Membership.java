@@ -72,7 +72,10 @@ final class Membership implements ClusterMembershipService {
     file.write(next.encode());
     roster = next;
     if (news) {
-      log.info("the members are {} from entry {} on", next.members().keySet(), next.index());
+      log.info(
+          "The cluster members are now {} (since log entry {}).",
+          next.members().keySet(),
+          next.index());
     }
     listeners.forEach(listener -> listener.accept(next));
   }

@@ -39,7 +39,8 @@ final class MessageInput extends Input {
       new ClassLoader(null) {
         @Override
         protected Class<?> loadClass(String name, boolean resolve) {
-          throw new KryoException("a type by name, where messages have numbers");
+          throw new KryoException(
+              "the Raft message identifies a type by name, but only numeric type IDs are allowed");
         }
       };
 
@@ -75,7 +76,12 @@ final class MessageInput extends Input {
   private void need(long elements) {
     room = Math.min(room, limit - position);
     if (elements < 0 || elements > room) {
-      throw new KryoException("a length of " + elements + " where " + room + " bytes are left");
+      throw new KryoException(
+          "the Raft message declares a length of "
+              + elements
+              + ", but only "
+              + room
+              + " bytes remain");
     }
     room -= elements;
   }

@@ -67,7 +67,7 @@ final class Peers {
     transport.handle(
         LEAD,
         (from, bytes) -> {
-          log.info("{} asks this member to lead", from);
+          log.info("{} requested that this member become leader.", from);
           return lead.get().thenApply(done -> NONE);
         });
     var unused =
@@ -132,13 +132,13 @@ final class Peers {
     long returned = steadyMicros();
     peer.endAsking();
     if (bytes == null) {
-      log.trace("{} did not answer", peer.name, error);
+      log.trace("{} did not respond to a probe.", peer.name, error);
       return;
     }
     try {
       peer.answered(Probe.decode(bytes), returned);
     } catch (IllegalArgumentException e) {
-      log.warn("{} answers with {}: ignored", peer.name, e.getMessage());
+      log.warn("Ignoring an invalid probe response from {}: {}.", peer.name, e.getMessage());
     }
   }
 

@@ -34,7 +34,7 @@ record Probe(long sent, long received, long answered, byte[] notice) {
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static Probe decode(byte[] bytes) {
-    FieldReader from = new FieldReader("a probe", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from = new FieldReader("the probe message", bytes, MAX_BYTES).version(VERSION);
     return new Probe(from.i64(), from.i64(), from.i64(), from.rest());
   }
 }

@@ -129,6 +129,7 @@ final class RaftMessaging implements ClusterCommunicationService {
   }
 
   private static UnsupportedOperationException unused() {
-    return new UnsupportedOperationException("Raft's server does not send this way");
+    return new UnsupportedOperationException(
+        "the Raft transport does not support this way of sending messages");
   }
 }

@@ -263,12 +263,12 @@ final class RaftTypes {
   private static final class NeverSent extends Serializer<Object> {
     @Override
     public void write(Kryo kryo, Output output, Object object) {
-      throw new KryoException(object.getClass() + " is in no message");
+      throw new KryoException(object.getClass() + " is not allowed in a Raft message");
     }
 
     @Override
     public Object read(Kryo kryo, Input input, Class<Object> type) {
-      throw new KryoException(type + " is in no message");
+      throw new KryoException(type + " is not allowed in a Raft message");
     }
   }
 }

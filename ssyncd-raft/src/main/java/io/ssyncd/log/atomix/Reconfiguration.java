@@ -81,7 +81,7 @@ final class Reconfiguration {
       long term = context.getTerm();
       begin(
           line.apply(Operation.barrier(STEP)).thenRun(() -> run(() -> readyTerm = term)),
-          "apply what earlier leaders committed");
+          "apply the log entries of earlier leaders");
     } else {
       step();
     }
@@ -95,7 +95,7 @@ final class Reconfiguration {
   private void step() {
     Roster roster = membership.roster();
     if (roster.index() == 0) {
-      begin(propose(new RosterChange.Begin(roster.members())), "write down the members");
+      begin(propose(new RosterChange.Begin(roster.members())), "record the initial member list");
       return;
     }
     Map<String, RaftMember> configured = configured();
@@ -103,7 +103,7 @@ final class Reconfiguration {
       String name = member.memberId().id();
       if (!roster.contains(name) && !name.equals(config.member())) {
         LeaveRequest request = LeaveRequest.builder().withMember(member).build();
-        begin(accepted(local.leave.apply(request)), "take " + name + " out");
+        begin(accepted(local.leave.apply(request)), "remove member " + name);
         return;
       }
     }
@@ -112,11 +112,11 @@ final class Reconfiguration {
       if (member == null) {
         JoinRequest request =
             JoinRequest.builder().withMember(typed(name, RaftMember.Type.PROMOTABLE)).build();
-        begin(accepted(local.join.apply(request)), "take " + name + " in");
+        begin(accepted(local.join.apply(request)), "add member " + name);
         return;
       }
       if (member.getType() != RaftMember.Type.ACTIVE && caughtUp(name)) {
-        begin(accepted(local.reconfigure.apply(vote(name))), "let " + name + " vote");
+        begin(accepted(local.reconfigure.apply(vote(name))), "make " + name + " a voter");
         return;
       }
     }
@@ -177,9 +177,9 @@ final class Reconfiguration {
   private void ended(String what, @Nullable Throwable error) {
     busy = false;
     if (error == null) {
-      log.info("done: {}", what);
+      log.info("The leader completed a membership step: {}.", what);
     } else {
-      log.info("not done: {}: {}; it is tried again", what, error.toString());
+      log.info("The leader could not {} and will retry: {}", what, error.toString());
       notBefore = System.nanoTime() + config.electionTimeout().toNanos();
     }
   }

@@ -40,13 +40,13 @@ final class Replica {
       return new byte[] {(byte) outcome.code()};
     } catch (Throwable cause) {
       throw halt.now(
-          "entry "
+          "cannot apply log entry "
               + index
               + " of "
               + entry.length
-              + " bytes could not be applied ("
+              + " bytes ("
               + cause
-              + "); this member stops rather than let its table differ",
+              + "); this member stops so that its replicated state does not diverge",
           cause);
     }
   }
@@ -59,11 +59,11 @@ final class Replica {
       return new byte[0];
     } catch (Throwable cause) {
       throw halt.now(
-          "entry "
+          "cannot apply the membership change in log entry "
               + index
-              + ", which changes the members, could not be applied ("
+              + " ("
               + cause
-              + "); this member stops rather than believe in others than the rest does",
+              + "); this member stops so that its member list does not diverge",
           cause);
     }
   }
@@ -137,11 +137,11 @@ final class Replica {
 
     private Halt.HaltedError failed(Throwable cause) {
       return halt.now(
-          "a snapshot at index "
+          "cannot write the snapshot at index "
               + index
-              + " could not be written ("
+              + " ("
               + cause
-              + "); this member stops rather than keep a part of it",
+              + "); this member stops so that it does not keep an incomplete snapshot",
           cause);
     }
   }
@@ -160,10 +160,10 @@ final class Replica {
       applied.reached(header.lastIndex());
     } catch (Throwable cause) {
       throw halt.now(
-          "the snapshot could not be read ("
+          "cannot read the snapshot ("
               + cause
-              + "); this member stops: empty its data directory so that it fills itself from the"
-              + " others",
+              + "), so this member stops; empty its data directory and restart it to copy the state"
+              + " from the other members",
           cause);
     }
   }
@@ -172,7 +172,8 @@ final class Replica {
     DataInputStream head = new DataInputStream(in);
     int length = head.readInt();
     if (length < 0 || length > Roster.MAX_BYTES) {
-      throw new IOException("a roster of " + length + " bytes");
+      throw new IOException(
+          "the snapshot's member list has an invalid length of " + length + " bytes");
     }
     byte[] bytes = new byte[length];
     head.readFully(bytes);

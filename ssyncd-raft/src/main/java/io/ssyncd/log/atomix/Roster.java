@@ -26,7 +26,8 @@ record Roster(long index, SortedMap<String, MemberAddress> members) {
   Roster {
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
     if (members.size() > LogConfig.MAX_MEMBERS) {
-      throw new IllegalArgumentException(members.size() + " members");
+      throw new IllegalArgumentException(
+          "the member list has an invalid size of " + members.size() + " members");
     }
   }
 
@@ -67,7 +68,7 @@ record Roster(long index, SortedMap<String, MemberAddress> members) {
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static Roster decode(byte[] bytes) {
-    FieldReader from = new FieldReader("a roster", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from = new FieldReader("the member list", bytes, MAX_BYTES).version(VERSION);
     Roster roster = new Roster(from.i64(), from.members());
     from.end();
     return roster;

@@ -46,14 +46,16 @@ sealed interface RosterChange {
    * @throws IllegalArgumentException naming what is wrong with the bytes
    */
   static RosterChange decode(byte[] bytes) {
-    FieldReader from = new FieldReader("a change of members", bytes, MAX_BYTES).version(VERSION);
+    FieldReader from = new FieldReader("the membership change", bytes, MAX_BYTES).version(VERSION);
     int what = from.u8();
     RosterChange change =
         switch (what) {
           case 1 -> new Put(from.name(), from.address());
           case 2 -> new Remove(from.name());
           case 3 -> new Begin(from.members());
-          default -> throw new IllegalArgumentException("no change of members is " + what);
+          default ->
+              throw new IllegalArgumentException(
+                  "the membership change code " + what + " is unknown");
         };
     from.end();
     return change;

@@ -67,7 +67,7 @@ final class SegmentDisk implements Syncer.Disk {
   private void syncAllSince() throws IOException {
     SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
     if (files.isEmpty()) {
-      throw new IOException("no log in " + directory);
+      throw new IOException(directory + " contains no log segment");
     }
     boolean startedAnew = files.lastKey() < newestSynced;
     for (Map.Entry<Long, Path> file : files.entrySet()) {

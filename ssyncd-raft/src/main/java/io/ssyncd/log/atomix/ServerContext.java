@@ -133,11 +133,11 @@ final class ServerContext extends RaftContext {
     long term = getTerm();
     try {
       if (!votes.cast(term, candidate.id())) {
-        String why = "a second vote in term " + term + " was about to be given";
+        String why = "this member was about to vote twice in term " + term;
         throw halt.now(why, new IllegalStateException(why));
       }
     } catch (IOException e) {
-      throw halt.now("a vote could not be written to the disk: " + e, e);
+      throw halt.now("cannot write this member's vote to disk: " + e, e);
     }
     super.setLastVotedFor(candidate);
   }

@@ -98,7 +98,8 @@ final class SessionLine {
       case FULL -> {
         counters.rejected.increment();
         operation.done.completeExceptionally(
-            new RejectedExecutionException(waiting.size() + " proposals wait already"));
+            new RejectedExecutionException(
+                "the proposal queue is full (" + waiting.size() + " proposals are pending)"));
       }
       case CLOSED -> fail(operation, String.valueOf(waiting.closed()));
     }
@@ -134,7 +135,7 @@ final class SessionLine {
     try {
       thread.execute(task);
     } catch (RejectedExecutionException e) {
-      log.debug("the line's thread has ended", e);
+      log.debug("Dropping a task because the proposal thread has stopped.", e);
     }
   }
 
@@ -144,21 +145,27 @@ final class SessionLine {
       waiting
           .overdue(now)
           .forEach(
-              late -> timeOut(late, "no majority answers; what was sent before it still waits"));
+              late ->
+                  timeOut(
+                      late,
+                      "the request timed out behind earlier requests that no quorum has"
+                          + " confirmed"));
       Operation operation = current;
       if (operation != null && operation.overdue(now)) {
         counters.timedOut.increment();
-        giveUp(operation, "no answer in time");
+        giveUp(operation, "the request to the leader timed out");
       }
       if (inFlight && now - sentAt > ATTEMPT_NANOS) {
-        log.debug("no answer in {} ms, trying again", TimeUnit.NANOSECONDS.toMillis(now - sentAt));
+        log.debug(
+            "The leader did not respond within {} ms. Retrying the request.",
+            TimeUnit.NANOSECONDS.toMillis(now - sentAt));
         unsure = true;
         abandonFlight();
       }
       pump();
     } catch (RuntimeException e) {
       // An exception would end the ticking for good.
-      log.error("in the line's tick", e);
+      log.error("The periodic check of pending proposals failed.", e);
     }
   }
 
@@ -249,7 +256,7 @@ final class SessionLine {
         unsure = false;
         keptAt = System.nanoTime();
         counters.sessions.increment();
-        log.debug("session {} opened", session);
+        log.debug("Opened Raft client session {}.", session);
       }
       case CLOSE -> doomed = 0;
       case KEEP_ALIVE -> {
@@ -279,7 +286,7 @@ final class SessionLine {
       // An earlier attempt may have been applied before the session ended; a second session would
       // apply it again.
       current = null;
-      fail(operation, "the session ended (" + gone.why() + ")");
+      fail(operation, "the Raft client session was closed (" + gone.why() + ")");
     }
   }
 
@@ -315,7 +322,7 @@ final class SessionLine {
     operation.done.completeExceptionally(
         new LogUnavailableException(
             operation.perhapsTaken || operation.attempts > 0
-                ? why + "; the entry may be committed later"
-                : why + "; the entry was not sent"));
+                ? why + "; the log entry may still be committed later"
+                : why + "; the log entry was not sent"));
   }
 }

@@ -42,11 +42,11 @@ final class SmallFile {
   byte @Nullable [] read() {
     try {
       if (Files.size(file) > mostBytes + Integer.BYTES) {
-        throw new IOException(file + " has more than " + mostBytes + " bytes");
+        throw new IOException(file + " exceeds the size limit of " + mostBytes + " bytes");
       }
       ByteBuffer all = ByteBuffer.wrap(Files.readAllBytes(file));
       if (all.remaining() < Integer.BYTES) {
-        throw new IOException(file + " is cut after " + all.remaining() + " bytes");
+        throw new IOException(file + " is truncated after " + all.remaining() + " bytes");
       }
       int expected = all.getInt();
       byte[] content = new byte[all.remaining()];
@@ -94,7 +94,7 @@ final class SmallFile {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     } catch (IOException e) {
-      throw new UncheckedIOException("syncing the directory of " + file, e);
+      throw new UncheckedIOException("cannot sync the directory of " + file + " to disk", e);
     }
   }
 

@@ -62,12 +62,14 @@ final class SnapshotCheck {
           // Atomix' buffers throw whatever they like at bytes that are no snapshot.
           damaged.put(file, String.valueOf(e.getMessage()));
           if (DiskErrors.isCauseOf(e)) {
-            diskError = new LogRefusedException(file + " cannot be read: " + e.getMessage(), e);
+            diskError =
+                new LogRefusedException(
+                    "Cannot read the snapshot " + file + ": " + e.getMessage(), e);
           }
         }
       }
     } catch (IOException e) {
-      throw new LogRefusedException("the snapshots in " + directory + " cannot be read: " + e, e);
+      throw new LogRefusedException("Cannot read the snapshots in " + directory + ": " + e, e);
     }
   }
 
@@ -81,7 +83,7 @@ final class SnapshotCheck {
     return damaged.isEmpty()
         ? null
         : damaged.entrySet().stream()
-            .map(file -> file.getKey() + " is damaged: " + file.getValue())
+            .map(file -> "The snapshot " + file.getKey() + " is damaged: " + file.getValue())
             .collect(Collectors.joining("; "));
   }
 
@@ -92,10 +94,12 @@ final class SnapshotCheck {
       try {
         Files.move(file.getKey(), aside, StandardCopyOption.REPLACE_EXISTING);
       } catch (IOException e) {
-        throw new LogRefusedException(file.getKey() + " is damaged and cannot be moved: " + e, e);
+        throw new LogRefusedException(
+            "The snapshot " + file.getKey() + " is damaged and cannot be renamed: " + e, e);
       }
       log.warn(
-          "{} is damaged: {}. The log holds what it held; it is now {}",
+          "The snapshot {} is damaged: {}. No data is lost, because the Raft log still covers it."
+              + " The file was renamed to {}.",
           file.getKey(),
           file.getValue(),
           aside);
@@ -125,7 +129,8 @@ final class SnapshotCheck {
               .toString()
               .equals(LogFiles.PREFIX + "-" + index + SnapshotFiles.SUFFIX)
           || version != VERSION) {
-        throw new IOException("its header says index " + index + ", version " + version);
+        throw new IOException(
+            "the header has an unexpected index (" + index + ") or version (" + version + ")");
       }
       if (!in.readBoolean(COMPLETE_AT)) {
         return 0;
@@ -135,7 +140,8 @@ final class SnapshotCheck {
       }
       int length = in.position(HEADER_BYTES).readInt();
       if (length < 0 || length > size - HEADER_BYTES - Integer.BYTES) {
-        throw new IOException("a length of " + length + " bytes in a file of " + size);
+        throw new IOException(
+            "the file declares a length of " + length + " bytes, but its size is " + size);
       }
       in.limit(HEADER_BYTES + Integer.BYTES + length);
       while (in.hasRemaining()) {
@@ -146,33 +152,39 @@ final class SnapshotCheck {
   }
 
   private static IOException cut(long size) {
-    return new IOException("its header is cut: " + size + " bytes");
+    return new IOException("the header is truncated after " + size + " bytes");
   }
 
   private static void service(Buffer in) throws IOException {
     int length = in.readInt();
     int end = in.position() + length;
     if (length < 0 || length > in.remaining()) {
-      throw new IOException("a part of " + length + " bytes at byte " + in.position());
+      throw new IOException(
+          "the section at byte "
+              + in.position()
+              + " has an invalid length of "
+              + length
+              + " bytes");
     }
     names(in);
     int configuration = in.readInt();
     if (configuration < 0 || configuration > in.remaining()) {
-      throw new IOException("a configuration of " + configuration + " bytes");
+      throw new IOException(
+          "the service configuration has an invalid length of " + configuration + " bytes");
     }
     in.skip(configuration);
     names(in);
     in.skip(2 * Long.BYTES);
     int sessions = in.readInt();
     if (sessions < 0 || sessions > MAX_SESSIONS) {
-      throw new IOException(sessions + " sessions");
+      throw new IOException("the number of Raft client sessions (" + sessions + ") is invalid");
     }
     for (int i = 0; i < sessions; i++) {
       in.skip(Long.BYTES);
       String member = in.readString();
       String consistency = in.readString();
       if (member == null || consistency == null) {
-        throw new IOException("a session without a member");
+        throw new IOException("a Raft client session has no member name");
       }
       in.skip(LONGS_OF_A_SESSION * Long.BYTES);
     }
@@ -184,7 +196,7 @@ final class SnapshotCheck {
     String type = in.readString();
     String name = in.readString();
     if (!TableType.NAME.equals(type) || !TableType.NAME.equals(name)) {
-      throw new IOException("a part called " + type + ", " + name);
+      throw new IOException("a section has the unknown type " + type + " or name " + name);
     }
   }
 
@@ -193,7 +205,7 @@ final class SnapshotCheck {
     SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
     reader.drain();
     if (in.position() != end) {
-      throw new IOException("a part ends at byte " + in.position() + ", not at " + end);
+      throw new IOException("a section ends at byte " + in.position() + " instead of byte " + end);
     }
   }
 }

@@ -47,15 +47,20 @@ final class SnapshotFrame {
   static Header readHeader(BufferInput<?> from) throws IOException {
     if (from.remaining() < HEADER_BYTES) {
       throw new IOException(
-          "the snapshot ends after " + from.remaining() + " bytes, within its header");
+          "the snapshot's header is truncated after " + from.remaining() + " bytes");
     }
     int magic = from.readInt();
     if (magic != MAGIC) {
-      throw new IOException(String.format("the snapshot begins with %08x, not ours", magic));
+      throw new IOException(
+          String.format(
+              "the snapshot begins with %08x, which is not ssyncd's magic number", magic));
     }
     int version = from.readInt();
     if (version < 1 || version > VERSION) {
-      throw new IOException("the snapshot has version " + version + "; this release reads 1 and 2");
+      throw new IOException(
+          "the snapshot has format version "
+              + version
+              + ", but this release reads only versions 1 and 2");
     }
     return new Header(version >= 2, from.readLong());
   }
@@ -180,7 +185,12 @@ final class SnapshotFrame {
       int length = from.readInt();
       int expected = from.readInt();
       if (length < 0 || length > CHUNK_BYTES) {
-        throw new IOException("a chunk of " + length + " bytes after " + total);
+        throw new IOException(
+            "the snapshot chunk after byte "
+                + total
+                + " has an invalid length of "
+                + length
+                + " bytes");
       }
       chunk = new byte[length];
       position = 0;
@@ -190,7 +200,7 @@ final class SnapshotFrame {
         checksum.update(chunk, 0, length);
       }
       if ((int) checksum.getValue() != expected) {
-        throw new IOException("wrong checksum after " + total + " bytes");
+        throw new IOException("the snapshot has a wrong checksum after " + total + " bytes");
       }
       total += length;
       if (length == 0) {
@@ -203,13 +213,14 @@ final class SnapshotFrame {
       require(Long.BYTES);
       long expected = from.readLong();
       if (expected != total) {
-        throw new IOException(total + " bytes, but " + expected + " were written");
+        throw new IOException(
+            "the snapshot has " + total + " bytes, but " + expected + " were written");
       }
     }
 
     private void require(int bytes) throws IOException {
       if (from.remaining() < bytes) {
-        throw new IOException("the snapshot is cut after " + total + " bytes");
+        throw new IOException("the snapshot is truncated after " + total + " bytes");
       }
     }
   }

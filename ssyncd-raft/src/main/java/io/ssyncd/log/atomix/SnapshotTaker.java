@@ -131,12 +131,14 @@ final class SnapshotTaker {
   /** The log has ended: nobody waits for a snapshot any more. */
   void end() {
     ended = true;
-    LogUnavailableException why = new LogUnavailableException("the log has ended");
+    LogUnavailableException why = new LogUnavailableException("the Raft log is closed");
     open.forEach(done -> done.completeExceptionally(why));
     writer.shutdown();
     try {
       if (!writer.awaitTermination(END_SECONDS, TimeUnit.SECONDS)) {
-        log.warn("a snapshot is still being written; the next start deletes it");
+        log.warn(
+            "Stopping while a snapshot is still being written. The next start deletes the"
+                + " incomplete file.");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -170,7 +172,7 @@ final class SnapshotTaker {
       hand(this::nothingNew, context.getThreadContext());
       return;
     }
-    String failure = "the snapshot at index " + index + " could not be written";
+    String failure = "cannot write the snapshot at index " + index;
     try {
       Snapshot snapshot = context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
       List<SnapshotPart> parts = new ArrayList<>();
@@ -190,7 +192,7 @@ final class SnapshotTaker {
           try {
             task.run();
           } catch (Halt.HaltedError e) {
-            log.debug("no snapshot after a halt", e);
+            log.debug("Abandoning the snapshot because the Raft log has halted.", e);
           } catch (RuntimeException | Error e) {
             Halt.HaltedError unused = halt.now(failure + ": " + e, e);
           }
@@ -203,7 +205,7 @@ final class SnapshotTaker {
     try {
       to.execute(task);
     } catch (RejectedExecutionException e) {
-      log.debug("no snapshot after the end", e);
+      log.debug("Abandoning the snapshot because the Raft log is closed.", e);
     }
   }
 
@@ -261,14 +263,15 @@ final class SnapshotTaker {
           ownIndex = one.snapshot.index();
           hand(() -> compact(one), context.getThreadContext());
         },
-        "the snapshot at index " + one.snapshot.index() + " could not be kept");
+        "cannot save the snapshot at index " + one.snapshot.index());
   }
 
   private void compact(Taken one) {
     try {
       OpenReaders.compact(context, files.replaced(), one.snapshot.index());
     } catch (IOException e) {
-      throw halt.now("the log before " + one.snapshot.index() + " could not be dropped: " + e, e);
+      throw halt.now(
+          "cannot compact the Raft log before index " + one.snapshot.index() + ": " + e, e);
     }
     aside(
         () -> {
@@ -279,14 +282,14 @@ final class SnapshotTaker {
           }
           hand(() -> compacted(one), context.getThreadContext());
         },
-        "the files of the log before " + one.snapshot.index() + " could not be deleted");
+        "cannot delete the log segments before index " + one.snapshot.index());
   }
 
   private void compacted(Taken one) {
     writing = false;
     lastBytes = one.bytes;
     log.info(
-        "snapshot of {} bytes at index {}; the log takes {} bytes",
+        "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
         one.bytes,
         one.snapshot.index(),
         files.logBytes());

@@ -40,13 +40,16 @@ final class SpaceWatch implements Runnable {
     try {
       look = space.look();
     } catch (IOException e) {
-      log.warn("the free space below {} cannot be seen", space.directory(), e);
+      log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
       return;
     }
     switch (look.state()) {
       case ENOUGH -> low = Optional.empty();
       case LOW -> {
-        String text = space.text(look.bytes()) + ": below it this member stops";
+        String text =
+            "Disk space is low: "
+                + space.text(look.bytes())
+                + ". This member stops if the free space falls below that minimum.";
         if (low.isEmpty()) {
           log.warn("{}", text);
         }
@@ -61,15 +64,15 @@ final class SpaceWatch implements Runnable {
       return;
     }
     low = Optional.of(why);
-    log.error("{}: leadership is handed on, then this member stops", why);
+    log.error("This member will hand over any leadership and stop, because {}.", why);
     Thread stopper =
         new Thread(
             () -> {
               handOver.run();
               String text =
                   why
-                      + "; this member has stopped before the log could not be written: make room,"
-                      + " then start it again";
+                      + "; this member stopped before the disk was full; free some disk space, then"
+                      + " start it again";
               halt.now(text, new IOException(why));
             },
             "ssyncd-log-space");

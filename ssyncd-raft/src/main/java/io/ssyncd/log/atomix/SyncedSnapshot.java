@@ -99,7 +99,7 @@ final class SyncedSnapshot extends Snapshot {
   }
 
   private Halt.HaltedError failed(Exception cause) {
-    return halt.now("the snapshot at index " + index() + " could not be kept: " + cause, cause);
+    return halt.now("cannot save the snapshot at index " + index() + ": " + cause, cause);
   }
 
   /** Syncs the bytes; that they are all there is said by the name later. */
@@ -155,7 +155,10 @@ final class SyncedSnapshot extends Snapshot {
     try {
       Files.deleteIfExists(settled ? file : growing);
     } catch (IOException e) {
-      log.warn("{} could not be deleted; the next start does", settled ? file : growing, e);
+      log.warn(
+          "Cannot delete the snapshot file {}. The next start deletes it.",
+          settled ? file : growing,
+          e);
     }
   }
 }

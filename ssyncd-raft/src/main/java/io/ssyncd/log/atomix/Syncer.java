@@ -100,7 +100,7 @@ final class Syncer {
       return e;
     } catch (IOException | RuntimeException e) {
       // After a failed sync nobody knows what is on the disk: a second one may say yes wrongly.
-      return halt.now("the log could not be synced to the disk: " + e, e);
+      return halt.now("cannot sync the Raft log to disk: " + e, e);
     }
   }
 }

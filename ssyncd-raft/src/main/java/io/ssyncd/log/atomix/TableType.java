@@ -59,13 +59,15 @@ final class TableType implements PrimitiveType, PrimitiveTypeRegistry {
 
   @Override
   public PrimitiveConfig newConfig() {
-    throw new UnsupportedOperationException("the table is not built by Atomix");
+    throw new UnsupportedOperationException(
+        "Atomix cannot create a client for ssyncd's replicated state");
   }
 
   @Override
   public PrimitiveBuilder newBuilder(
       String name, PrimitiveConfig config, PrimitiveManagementService service) {
-    throw new UnsupportedOperationException("the table is not built by Atomix");
+    throw new UnsupportedOperationException(
+        "Atomix cannot create a client for ssyncd's replicated state");
   }
 
   @Override

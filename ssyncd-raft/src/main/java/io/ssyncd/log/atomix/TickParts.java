@@ -52,7 +52,8 @@ final class TickParts {
         long times = part.failures().toSay(System.nanoTime());
         if (times > 0) {
           log.error(
-              "{} is not looked after, with an unexpected error, {} times since this was said",
+              "The periodic Raft task \"{}\" failed unexpectedly (failures since the last report:"
+                  + " {}).",
               part.name(),
               times,
               e);

@@ -93,7 +93,8 @@ public final class Authority {
       X509Certificate certificate = Pem.certificates(TlsFiles.read(file)).get(0);
       List<String> names = MemberName.uris(certificate);
       if (names.size() != 1 || certificate.getBasicConstraints() < 0) {
-        throw new CertificateException("is no CA that ssyncd tls init made");
+        throw new CertificateException(
+            "the certificate is not a CA that `ssyncd tls init` created");
       }
       String cluster = names.get(0).substring(MemberName.authorityUri("").length());
       return new Authority(
@@ -104,7 +105,10 @@ public final class Authority {
       throw new IOException(keyFile + ": " + e.getMessage(), e);
     } catch (java.nio.file.NoSuchFileException e) {
       throw new IOException(
-          e.getFile() + " does not exist: is " + directory + " the directory of ssyncd tls init?",
+          e.getFile()
+              + " does not exist. Check that "
+              + directory
+              + " is the directory in which `ssyncd tls init` created the CA.",
           e);
     }
   }
@@ -137,7 +141,11 @@ public final class Authority {
     long most = ChronoUnit.DAYS.between(Instant.now(), certificate.getNotAfter().toInstant());
     if (days < 1 || days > most) {
       throw new IOException(
-          "a certificate of " + days + " days; this CA can make them for 1 to " + most);
+          "Cannot issue a certificate for "
+              + days
+              + " days. This CA can issue certificates for 1 to "
+              + most
+              + " days.");
     }
     Entry made =
         inStore(
@@ -190,7 +198,7 @@ public final class Authority {
           (X509Certificate) store.getCertificate(alias),
           (PrivateKey) store.getKey(alias, password));
     } catch (GeneralSecurityException e) {
-      throw new IOException("the JDK's key store: " + e.getMessage(), e);
+      throw new IOException("Cannot use Java's key store: " + e.getMessage(), e);
     } finally {
       delete(directory);
     }
@@ -220,7 +228,7 @@ public final class Authority {
           PUBLIC_MODE,
           Pem.text("CERTIFICATE", made.certificate.getEncoded()));
     } catch (CertificateException e) {
-      throw new IOException("a certificate without an encoding", e);
+      throw new IOException("Cannot encode the new certificate.", e);
     }
   }
 
@@ -250,7 +258,7 @@ public final class Authority {
 
   private static IOException exists(Path file) {
     return new FileAlreadyExistsException(
-        file + " exists already; nothing is overwritten: name another directory");
+        file + " already exists and was not overwritten. Choose another directory.");
   }
 
   /** For a distinguished name: names of members hold no comma, but the text is not ours alone. */

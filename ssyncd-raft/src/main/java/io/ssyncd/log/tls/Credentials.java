@@ -51,8 +51,7 @@ public record Credentials(
     PrivateKey key = key(files, chain.get(0).getPublicKey());
     for (X509Certificate each : authorities) {
       if (each.getBasicConstraints() < 0) {
-        throw problem(
-            Part.CA, files.ca(), MemberName.describe(each) + " is no certification authority");
+        throw problem(Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
       }
     }
     MemberTrust trust = new MemberTrust(authorities, files.ca());
@@ -92,7 +91,9 @@ public record Credentials(
       PrivateKey key = Pem.privateKey(read(Part.KEY, files.key()), publicKey);
       if (!belong(key, publicKey)) {
         throw problem(
-            Part.KEY, files.key(), "is not the key of the certificate in " + files.certificate());
+            Part.KEY,
+            files.key(),
+            "the key does not match the certificate in " + files.certificate());
       }
       return key;
     } catch (GeneralSecurityException e) {
@@ -127,8 +128,7 @@ public record Credentials(
     try {
       MemberName named = MemberName.of(shown[0]);
       if (!named.equals(name)) {
-        throw problem(
-            Part.CERTIFICATE, file, "is the certificate of " + named + ", this node is " + name);
+        throw problem(Part.CERTIFICATE, file, mismatch(named, name));
       }
       trust.checkServerTrusted(shown, ANY_KEY_EXCHANGE);
       trust.checkClientTrusted(shown, ANY_KEY_EXCHANGE);
@@ -137,13 +137,22 @@ public record Credentials(
     }
   }
 
+  private static String mismatch(MemberName certified, MemberName own) {
+    if (certified.cluster().equals(own.cluster())) {
+      return "the certificate is for %s, but this member is %s; install this member's own certificate"
+          .formatted(certified, own);
+    }
+    return "the certificate is for cluster %s, but cluster.name is %s; change cluster.name, or create certificates with `ssyncd tls init --cluster %s`"
+        .formatted(certified.cluster(), own.cluster(), own.cluster());
+  }
+
   private static byte[] read(Part part, Path file) throws CredentialsException {
     try {
       return TlsFiles.read(file);
     } catch (NoSuchFileException e) {
-      throw problem(part, file, "does not exist");
+      throw problem(part, file, "the file does not exist");
     } catch (java.nio.file.AccessDeniedException e) {
-      throw problem(part, file, "may not be read by this user");
+      throw problem(part, file, "this user has no permission to read the file");
     } catch (IOException e) {
       CredentialsException unreadable = problem(part, file, String.valueOf(e.getMessage()));
       unreadable.initCause(e);
@@ -171,11 +180,11 @@ public record Credentials(
       return Optional.empty();
     }
     return Optional.of(
-        "the certificate of "
+        "The certificate of "
             + MemberName.describe(chain.get(0))
-            + (now.isBefore(end) ? " expires at " : " has expired at ")
+            + (now.isBefore(end) ? " expires at " : " expired at ")
             + end
-            + ": put a new one in its place, it is taken without a restart");
+            + ". Replace the certificate file; ssyncd loads the new one without a restart.");
   }
 
   /**

@@ -36,7 +36,9 @@ final class Keytool {
     Path program = Path.of(System.getProperty("java.home"), "bin", "keytool");
     if (!Files.isExecutable(program)) {
       throw new IOException(
-          "there is no " + program + ": certificates are made with a Java that has keytool");
+          "Cannot create certificates because "
+              + program
+              + " does not exist. Use a Java runtime that includes keytool.");
     }
     List<String> command = new ArrayList<>();
     command.add(program.toString());
@@ -61,12 +63,12 @@ final class Keytool {
     try {
       if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        throw new IOException("keytool did not end within " + PATIENCE_SECONDS + " s");
+        throw new IOException("keytool did not finish within " + PATIENCE_SECONDS + " s.");
       }
     } catch (InterruptedException e) {
       process.destroyForcibly();
       Thread.currentThread().interrupt();
-      throw new IOException("interrupted while keytool ran", e);
+      throw new IOException("The command was interrupted while keytool was running.", e);
     }
     if (process.exitValue() != 0) {
       throw new IOException(

@@ -49,13 +49,13 @@ public record MemberName(String cluster, String member) {
           names.isEmpty()
               ? "the certificate of "
                   + subject(certificate)
-                  + " names no member: it has no subject alternative name"
+                  + " names no member; it needs the subject alternative name"
                   + " URI:ssyncd://CLUSTER/MEMBER"
               : "the certificate of "
                   + subject(certificate)
                   + " names "
                   + names.size()
-                  + " members; a certificate is for one");
+                  + " members, but must name exactly one");
     }
     return names.get(0);
   }

@@ -41,7 +41,7 @@ final class MemberTrust extends X509ExtendedTrustManager {
       factory.init(anchors);
       pkix = extended(factory.getTrustManagers());
     } catch (GeneralSecurityException | java.io.IOException e) {
-      throw new IllegalStateException("every Java has PKCS12 and PKIX", e);
+      throw new IllegalStateException("this Java runtime does not support PKCS12 or PKIX", e);
     }
   }
 
@@ -51,7 +51,7 @@ final class MemberTrust extends X509ExtendedTrustManager {
         return found;
       }
     }
-    throw new IllegalStateException("a PKIX trust manager is an X509ExtendedTrustManager");
+    throw new IllegalStateException("this Java runtime has no X509ExtendedTrustManager for PKIX");
   }
 
   private interface Check {
@@ -73,13 +73,15 @@ final class MemberTrust extends X509ExtendedTrustManager {
         return "has expired: " + cause.getMessage();
       }
       if (cause instanceof CertificateNotYetValidException) {
-        return "is not valid yet, or a clock is wrong: " + cause.getMessage();
+        return "is not valid yet, or a host's clock is wrong: " + cause.getMessage();
       }
       if (cause instanceof CertPathBuilderException || isForeign(cause)) {
-        return "is of none of the authorities in " + ca;
+        return "was signed by another CA than the one in "
+            + ca
+            + "; run `ssyncd tls init` only once, and give all members the same ca.crt";
       }
     }
-    return "is not accepted: " + problem.getMessage();
+    return "was rejected: " + problem.getMessage();
   }
 
   /** Also if an authority of the same name, but another key, is trusted. */

@@ -45,7 +45,7 @@ final class Pem {
       all.add((X509Certificate) one);
     }
     if (all.isEmpty()) {
-      throw new CertificateException("holds no certificate in PEM");
+      throw new CertificateException("the file contains no PEM certificate");
     }
     return all;
   }
@@ -58,14 +58,14 @@ final class Pem {
   static PrivateKey privateKey(byte[] file, PublicKey of) throws GeneralSecurityException {
     Matcher block = KEY.matcher(new String(file, StandardCharsets.ISO_8859_1));
     if (!block.find()) {
-      throw new InvalidKeySpecException("holds no private key in PEM");
+      throw new InvalidKeySpecException("the file contains no PEM private key");
     }
     byte[] bytes;
     try {
       bytes = bytes(block.group(2));
     } catch (IllegalArgumentException e) {
       // Its message quotes the file.
-      throw new InvalidKeySpecException("holds a private key that is not base64");
+      throw new InvalidKeySpecException("the private key is not valid base64");
     }
     byte[] pkcs8 =
         switch (block.group(1).strip()) {
@@ -73,17 +73,18 @@ final class Pem {
           case "RSA", "EC" -> wrapped(bytes, of);
           default ->
               throw new InvalidKeySpecException(
-                  "is an "
+                  "the key type "
                       + block.group(1).strip()
-                      + " PRIVATE KEY; a daemon that starts by itself has nobody to ask for a"
-                      + " passphrase: openssl pkcs8 -topk8 -nocrypt");
+                      + " PRIVATE KEY is not supported, and ssyncd cannot prompt for a passphrase;"
+                      + " convert the key with `openssl pkcs8 -topk8 -nocrypt`");
         };
     try {
       return KeyFactory.getInstance(of.getAlgorithm())
           .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
     } catch (InvalidKeySpecException e) {
       throw new InvalidKeySpecException(
-          "is not the key of the certificate, whose key is " + of.getAlgorithm(), e);
+          "the key does not match the certificate, which needs a key of type " + of.getAlgorithm(),
+          e);
     }
   }
 
@@ -96,7 +97,7 @@ final class Pem {
     int outer = 1 + lengthBytes(encoded, 1);
     int length = encoded[outer + 1];
     if (encoded[outer] != 0x30 || length < 0) {
-      throw new InvalidKeySpecException("belongs to a public key of an unknown form");
+      throw new InvalidKeySpecException("the certificate's public key has an unsupported format");
     }
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     body.writeBytes(new byte[] {2, 1, 0});

@@ -51,22 +51,27 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
   public Optional<String> exposure() {
     try {
       return Files.getPosixFilePermissions(key).contains(PosixFilePermission.OTHERS_READ)
-          ? Optional.of("everybody on this host can read the private key " + key + ": chmod 600")
+          ? Optional.of(
+              "Every user on this host can read the private key "
+                  + key
+                  + ". Run `chmod 600 "
+                  + key
+                  + "`.")
           : Optional.empty();
     } catch (IOException | UnsupportedOperationException e) {
-      return Optional.of("who can read the private key " + key + " cannot be told: " + e);
+      return Optional.of("Cannot check the permissions of the private key " + key + ": " + e);
     }
   }
 
   /** Reads a file within the bound; one in UTF-16, as Windows saves it, as if it were in ASCII. */
   static byte[] read(Path file) throws IOException {
     if (Files.isDirectory(file)) {
-      throw new IOException("is a directory");
+      throw new IOException("the path is a directory, not a file");
     }
     try (var in = Files.newInputStream(file)) {
       byte[] bytes = in.readNBytes(MAX_BYTES + 1);
       if (bytes.length > MAX_BYTES) {
-        throw new IOException("has more than " + MAX_BYTES + " bytes");
+        throw new IOException("the file is larger than " + MAX_BYTES + " bytes");
       }
       int mark = bytes.length < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
       return mark == 0xfeff || mark == 0xfffe
@@ -79,7 +84,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has it", e);
+      throw new IllegalStateException("this Java runtime does not support SHA-256", e);
     }
   }
 }

@@ -31,7 +31,7 @@ public final class AckLedger implements AutoCloseable {
     this.file = file;
     ByteBuffer record = ByteBuffer.wrap(file.record());
     if (record.remaining() != BYTES) {
-      throw new LogRefusedException(file.file() + " is none of this release's");
+      throw new LogRefusedException(file.file() + " has a format that this release cannot read.");
     }
     this.term = record.getLong();
     this.index = record.getLong();

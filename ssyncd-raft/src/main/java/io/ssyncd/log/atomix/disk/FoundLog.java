@@ -61,7 +61,7 @@ record FoundLog(
       if (any && found.firstIndex() != last + 1) {
         damage =
             String.format(
-                "%s begins with index %d, but the file before it ends with %d",
+                "the log segment %s begins at index %d, but the previous segment ends at index %d",
                 file.getValue(), found.firstIndex(), last);
         beyond.add(file.getValue());
       } else {

@@ -52,7 +52,7 @@ public record FreeSpace(Path directory, long leastBytes) {
   /** What to tell people, with the numbers. */
   public String text(long bytes) {
     return String.format(
-        "the disk of %s has %d MiB left, the bound is %d MiB (cluster.min-free)",
+        "the disk of %s has %d MiB free, and the required minimum (cluster.min-free) is %d MiB",
         directory, bytes / MIB, (leastBytes + MIB - 1) / MIB);
   }
 }

@@ -42,12 +42,13 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
       if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
         throw new LogRefusedException(
             directory.resolve(name)
-                + " is missing beside a log, so that this member does not know what it has"
-                + " promised. "
+                + " is missing although a Raft log exists. This member cannot start without the"
+                + " record of its votes and acknowledgements. "
                 + Rejoin.text(directory));
       }
     } catch (IOException e) {
-      throw new LogRefusedException(directory + " cannot be read: " + e, e);
+      throw new LogRefusedException(
+          "Cannot read the Raft log directory " + directory + ": " + e, e);
     }
   }
 
@@ -66,7 +67,7 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
     try {
       ledger.close();
     } catch (Exception e) {
-      log.warn("a ledger was not closed in order", e);
+      log.warn("Cannot close the file that records this member's votes or acknowledgements.", e);
     }
   }
 }

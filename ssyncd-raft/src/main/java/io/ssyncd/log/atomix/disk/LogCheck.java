@@ -47,11 +47,13 @@ public final class LogCheck {
       if (found.firstIndex() > snapshot + 1) {
         throw new LogRefusedException(
             String.format(
-                "the log in %s begins with index %d, and %s holds what was before: a snapshot is"
-                    + " gone, or was not marked as complete. %s",
+                "The Raft log in %s begins at index %d, but %s. A snapshot is missing or was not"
+                    + " marked as complete. %s",
                 directory,
                 found.firstIndex(),
-                snapshot == 0 ? "no snapshot" : "the snapshot of index " + snapshot + " only",
+                snapshot == 0
+                    ? "no snapshot covers the earlier entries"
+                    : "the newest snapshot ends at index " + snapshot,
                 Rejoin.text(directory)));
       }
       if (found.lastIndex() > 0 || ledgers.term() > 0) {
@@ -59,8 +61,8 @@ public final class LogCheck {
       }
       if (found.damage() != null) {
         log.warn(
-            "the log in {} has a torn end after index {}, which nobody counts on; it is cut off:"
-                + " {}",
+            "The Raft log in {} has an incomplete write after index {}. Truncating the log there,"
+                + " which loses no acknowledged entry. Details: {}.",
             directory,
             found.lastIndex(),
             found.damage());
@@ -70,15 +72,15 @@ public final class LogCheck {
       delete(found.replaced());
       return found.lastIndex();
     } catch (IOException e) {
-      throw new LogRefusedException("the log in " + directory + " cannot be read: " + e, e);
+      throw new LogRefusedException("Cannot read the Raft log in " + directory + ": " + e, e);
     }
   }
 
   private void missing(FoundLog found, AckLedger acks) throws LogRefusedException, IOException {
     String what =
         String.format(
-            "the log in %s can be read up to index %d only, but this member has acknowledged index"
-                + " %d of term %d%s",
+            "The Raft log in %s is readable only up to index %d, but this member has acknowledged"
+                + " index %d of term %d%s",
             directory,
             found.lastIndex(),
             acks.index(),
@@ -87,10 +89,13 @@ public final class LogCheck {
     if (acks.durable()) {
       throw new LogRefusedException(
           what
-              + ": the disk has lost what others count on. Look at the disk first. "
+              + ". The disk has lost data that other members rely on, so check the disk first. "
               + Rejoin.text(directory));
     }
-    log.warn("{}: it goes on, since with durability = os a loss of power does that", what);
+    log.warn(
+        "{}. This member starts anyway, because such a loss is expected after a power failure with"
+            + " durability = os.",
+        what);
     acks.lower(found.lastIndex());
   }
 

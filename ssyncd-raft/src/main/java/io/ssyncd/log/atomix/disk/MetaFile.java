@@ -37,47 +37,49 @@ final class MetaFile {
   static void check(Path file, long leastTerm) throws LogRefusedException {
     try {
       if (Files.notExists(file)) {
-        log.warn("{} is missing: term and vote are taken from the ledgers", file);
+        log.warn(
+            "{} is missing. Recovering the Raft term and vote from this member's second copy.",
+            file);
         return;
       }
       String problem =
           Files.size(file) > MAX_BYTES
-              ? "it has " + Files.size(file) + " bytes"
+              ? "the file is too large (" + Files.size(file) + " bytes)"
               : problem(ByteBuffer.wrap(Files.readAllBytes(file)), leastTerm);
       if (problem != null) {
         throw new LogRefusedException(
             String.format(
-                "%s is damaged: %s. What it held is in the ledgers as well: `mv %s %s.damaged`,"
-                    + " then start this daemon again",
+                "%s is damaged: %s. This member has a second copy of the Raft term and vote. Run"
+                    + " `mv %s %s.damaged`, then start this daemon again.",
                 file, problem, file, file));
       }
     } catch (IOException e) {
-      throw new LogRefusedException(file + " cannot be read: " + e, e);
+      throw new LogRefusedException("Cannot read the Raft metadata file " + file + ": " + e, e);
     }
   }
 
   private static @Nullable String problem(ByteBuffer bytes, long leastTerm) {
     if (bytes.remaining() <= Long.BYTES) {
-      return "it is cut: " + bytes.remaining() + " bytes";
+      return "the file is truncated after " + bytes.remaining() + " bytes";
     }
     long term = bytes.getLong(0);
     if (term < leastTerm || term > MOST_TERM) {
-      return "its term is " + term + ", the least it can be is " + leastTerm;
+      return "the stored term is " + term + ", but must be at least " + leastTerm;
     }
     int voted = bytes.get(Long.BYTES);
     if (voted == 0) {
       return null;
     }
     if (voted != 1 || bytes.limit() < NAME_AT) {
-      return "its vote cannot be read";
+      return "the stored vote is unreadable";
     }
     int length = Short.toUnsignedInt(bytes.getShort(Long.BYTES + 1));
     if (length == 0 || length > bytes.limit() - NAME_AT) {
-      return "its vote is for a name of " + length + " bytes";
+      return "the member name in the stored vote has an invalid length of " + length + " bytes";
     }
     for (int i = 0; i < length; i++) {
       if (bytes.get(NAME_AT + i) < ' ') {
-        return "its vote is for no name";
+        return "the stored vote has an invalid member name";
       }
     }
     return null;

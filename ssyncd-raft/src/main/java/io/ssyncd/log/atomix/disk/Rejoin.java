@@ -13,9 +13,10 @@ public final class Rejoin {
    */
   public static String text(Path directory) {
     return String.format(
-        "To rejoin with an empty log: stop this daemon, see with `ssyncdctl status` on another"
-            + " member that the others have a leader and are in sync, then `mv %s %s.damaged` and"
-            + " start this daemon; the others fill it. Never do this on two members at once",
+        "To rejoin with an empty log, stop this daemon and check with `ssyncdctl status` on another"
+            + " member that the others have a leader and are in sync. Then run `mv %s %s.damaged`"
+            + " and start this daemon, which copies the log from the leader. Never do this on two"
+            + " members at once.",
         directory, directory);
   }
 }

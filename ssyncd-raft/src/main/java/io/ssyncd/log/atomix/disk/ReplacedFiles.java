@@ -62,7 +62,7 @@ public final class ReplacedFiles {
     ByteBuffer index = ByteBuffer.allocate(Long.BYTES);
     try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
       if (in.read(index, FIRST_INDEX_AT) < Long.BYTES) {
-        throw new IOException(file + " has no header");
+        throw new IOException("the log segment " + file + " has no header");
       }
     }
     return index.getLong(0);

@@ -85,7 +85,7 @@ public final class Runway implements AutoCloseable {
         read.clear().limit((int) Math.min(READ_BYTES, end - from));
         while (read.hasRemaining()) {
           if (in.read(read, end - read.remaining()) < 0) {
-            throw new IOException(file + " became shorter while it was read");
+            throw new IOException("the log segment " + file + " shrank while it was being read");
           }
         }
         if (!read.flip().equals(zeros.clear().limit(read.limit()))) {
@@ -121,7 +121,7 @@ public final class Runway implements AutoCloseable {
   private void zero(long to) throws IOException {
     FileChannel into = channel;
     if (into == null) {
-      throw new IOException("the log in " + directory + " is closed");
+      throw new IOException("the Raft log in " + directory + " is closed");
     }
     while (zeroedTo < to) {
       zeros.clear().limit((int) Math.min(PAGE_BYTES, to - zeroedTo));
@@ -146,7 +146,13 @@ public final class Runway implements AutoCloseable {
     zeroedTo = Math.max(zeroedTo, position);
     if (position > bytes) {
       throw new IOException(
-          "the log in " + directory + " ends at byte " + position + " of a file of " + bytes);
+          "the Raft log in "
+              + directory
+              + " ends at byte "
+              + position
+              + ", outside its log segment of "
+              + bytes
+              + " bytes");
     }
   }
 
@@ -163,7 +169,7 @@ public final class Runway implements AutoCloseable {
       try {
         open.close();
       } catch (IOException e) {
-        log.warn("a file of the log was not closed in order", e);
+        log.warn("Cannot close a log segment.", e);
       }
     }
   }

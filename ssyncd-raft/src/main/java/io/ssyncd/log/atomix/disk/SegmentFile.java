@@ -49,7 +49,8 @@ record SegmentFile(
       try {
         first = header(in, id, Files.size(path));
       } catch (EOFException e) {
-        return damaged(path, "its header is cut: the file has " + Files.size(path) + " bytes");
+        return damaged(
+            path, "the segment header is truncated after " + Files.size(path) + " bytes");
       } catch (DamagedHeaderException e) {
         return damaged(path, String.valueOf(e.getMessage()));
       }
@@ -80,7 +81,7 @@ record SegmentFile(
     if (version != VERSION || foundId != id || first < 1 || size < fileBytes) {
       throw new DamagedHeaderException(
           String.format(
-              "its header is damaged: version %d, number %d, first index %d, size %d",
+              "the segment header is damaged (version %d, number %d, first index %d, size %d)",
               version, foundId, first, size));
     }
     return first;
@@ -100,14 +101,18 @@ record SegmentFile(
         }
         if (length < 0 || length > maxEntryBytes) {
           return new SegmentFile(
-              path, first, index, at, "an entry of " + length + " bytes at byte " + at);
+              path,
+              first,
+              index,
+              at,
+              "the log entry at byte " + at + " has an invalid length of " + length + " bytes");
         }
         in.readFully(entry, 0, length);
         CRC32 checksum = new CRC32();
         checksum.update(entry, 0, length);
         if ((int) checksum.getValue() != expected) {
           return new SegmentFile(
-              path, first, index, at, "an entry with a wrong checksum at byte " + at);
+              path, first, index, at, "the log entry at byte " + at + " has a wrong checksum");
         }
         at += ENTRY_HEADER_BYTES + length;
         index++;

@@ -50,7 +50,7 @@ public final class SegmentFiles {
   static Map.Entry<Long, Path> newest(Path directory, String prefix) throws IOException {
     Map.Entry<Long, Path> newest = list(directory, prefix).lastEntry();
     if (newest == null) {
-      throw new IOException("no log in " + directory);
+      throw new IOException(directory + " contains no log segment");
     }
     return newest;
   }

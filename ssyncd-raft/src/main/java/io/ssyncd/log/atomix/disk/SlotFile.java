@@ -69,13 +69,13 @@ public final class SlotFile implements AutoCloseable {
         channel.close();
         throw new LogRefusedException(
             file
-                + " is damaged: neither of its two slots can be read, so that this member does not"
-                + " know what it has promised. "
+                + " is damaged: both copies of its record are unreadable. This member cannot start"
+                + " without the record of its votes and acknowledgements. "
                 + Rejoin.text(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
     } catch (IOException e) {
-      throw new LogRefusedException(file + " cannot be opened: " + e, e);
+      throw new LogRefusedException("Cannot open " + file + ": " + e, e);
     }
   }
 
@@ -106,7 +106,8 @@ public final class SlotFile implements AutoCloseable {
       Slot left = first == null ? second : first;
       // The second slot is empty until the second write.
       if (left != null && left.sequence != 1) {
-        log.warn("one of the two slots of {} cannot be read; the other one counts", file);
+        log.warn(
+            "One of the two copies of the record in {} is unreadable. Using the other copy.", file);
       }
       return left;
     }
@@ -135,7 +136,8 @@ public final class SlotFile implements AutoCloseable {
 
   private static ByteBuffer encode(long sequence, byte[] record) {
     if (record.length > MAX_BYTES) {
-      throw new IllegalArgumentException("a record of " + record.length + " bytes");
+      throw new IllegalArgumentException(
+          "a record of " + record.length + " bytes does not fit into a slot of the file");
     }
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length + Integer.BYTES);
     bytes.putInt(MAGIC).putLong(sequence).putShort((short) record.length).put(record);

@@ -28,7 +28,7 @@ public final class VoteLedger implements AutoCloseable {
     this.file = file;
     ByteBuffer record = ByteBuffer.wrap(file.record());
     if (record.remaining() < Long.BYTES) {
-      throw new LogRefusedException(file.file() + " is none of this release's");
+      throw new LogRefusedException(file.file() + " has a format that this release cannot read.");
     }
     this.term = record.getLong();
     this.candidate = StandardCharsets.UTF_8.decode(record).toString();

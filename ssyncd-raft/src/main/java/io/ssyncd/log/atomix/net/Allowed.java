@@ -51,7 +51,9 @@ final class Allowed {
     return address != null && admits(address)
         ? null
         : Welcome.stranger(
-            (address == null ? "an unknown address" : address.getHostAddress())
+            (address == null
+                    ? " is not a member's address and is not listed in cluster.allow on "
+                    : address.getHostAddress())
                 + " is the address of no member of this cluster, and not in cluster.allow of "
                 + self);
   }
@@ -77,7 +79,7 @@ final class Allowed {
     try {
       resolver.execute(() -> hosts = hosts(true));
     } catch (RejectedExecutionException e) {
-      log.debug("nobody is looked up after the end", e);
+      log.debug("Skipping the DNS lookup of members because the transport has stopped.", e);
     }
   }
 
@@ -95,7 +97,7 @@ final class Allowed {
     try {
       return Set.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
-      log.debug("{} has no address now", host, e);
+      log.debug("Cannot resolve {}. Keeping its last known addresses.", host, e);
       return last;
     }
   }

@@ -28,9 +28,10 @@ final class Complaints {
       return;
     }
     if (unsaid.getAsLong() > 0) {
-      log.warn("{} more complaints about connections were not written", unsaid.getAsLong());
+      log.warn("Suppressed {} further warnings about incoming connections.", unsaid.getAsLong());
     }
-    log.warn("a connection from {} to {}: {}", channel.remoteAddress(), self, printable(what));
+    log.warn(
+        "A connection from {} to {} failed: {}.", channel.remoteAddress(), self, printable(what));
   }
 
   /** What strangers send must not forge lines of the log. */

@@ -55,15 +55,19 @@ final class FirstBytes extends ByteToMessageDecoder {
     refused = true;
     in.skipBytes(in.readableBytes());
     String why =
-        tls ? "it speaks plain text, this member TLS" : "it speaks TLS, this member plain text";
+        tls
+            ? "the peer uses plain text, but this member uses TLS"
+            : "the peer uses TLS, but this member uses plain text";
     onRefused.accept(context, why);
     var unused =
         context
             .writeAndFlush(
                 Welcome.refused(
                         tls
-                            ? "this member speaks TLS: cluster.tls is not the same on both"
-                            : "this member speaks plain text: cluster.tls is not the same on both")
+                            ? "the accepting member uses TLS; configure cluster.tls on all members"
+                                  + " or on none"
+                            : "the accepting member uses plain text; configure cluster.tls on all"
+                                  + " members or on none")
                     .encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }

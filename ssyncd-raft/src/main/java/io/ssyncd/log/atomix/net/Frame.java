@@ -65,11 +65,12 @@ record Frame(byte kind, long id, String subject, byte[] payload) {
    */
   static Frame decode(ByteBuf in) {
     if (in.readableBytes() < HEADER_BYTES) {
-      throw new IllegalArgumentException("a frame of " + in.readableBytes() + " bytes");
+      throw new IllegalArgumentException(
+          "the network frame has an invalid length of " + in.readableBytes() + " bytes");
     }
     byte kind = in.readByte();
     if (kind < REQUEST || kind > FAILED) {
-      throw new IllegalArgumentException("a frame of kind " + kind);
+      throw new IllegalArgumentException("the network frame has the unknown type " + kind);
     }
     long id = in.readLong();
     String subject = kind == REQUEST ? Hello.readText(in) : "";

@@ -28,7 +28,7 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
    */
   private static final Welcome NO_MEMBERS_ADDRESS =
       Welcome.stranger(
-          "the address of this host is no member's there, and not in its cluster.allow");
+          "this host's address is not in the peer's member list or in its cluster.allow");
 
   /** What comes of it. Called on the channel's thread. */
   interface End {
@@ -52,7 +52,7 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
   private final End end;
   private boolean done;
   private boolean shaken;
-  private String ending = "it closed the connection before the greeting";
+  private String ending = "the peer closed the connection before the handshake";
 
   Greeting(Hello hello, Proofs proofs, NetCounters counters, End end) {
     SharedKey key = proofs.key();
@@ -93,7 +93,7 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
       refused(context, TlsFailure.late(millis));
       return;
     }
-    ending = "it did not answer the greeting in " + millis + " ms";
+    ending = "the peer did not respond to the handshake within " + millis + " ms";
     Channels.close(context);
   }
 
@@ -120,7 +120,8 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
     try {
       String member = secured.peer(context.channel()).member();
       if (!member.equals(hello.to())) {
-        throw new CertificateException("the certificate there is of " + member);
+        throw new CertificateException(
+            "the peer presented the certificate of " + member + " instead of " + hello.to());
       }
       greet(context);
     } catch (CertificateException e) {
@@ -164,7 +165,8 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
     Welcome welcome = Welcome.decode(in);
     if (welcome.ok() && exchange != null && !exchange.proved()) {
       counters.wrongKeys.increment();
-      refused(context, "it does not prove that it holds the shared key: " + Proofs.KEY_FILE);
+      refused(
+          context, "the peer did not prove that it has the shared key; check " + Proofs.KEY_FILE);
       return;
     }
     if (!welcome.ok()) {

@@ -51,22 +51,27 @@ record Hello(String cluster, String from, String to) {
     readPreamble(in);
     Hello hello = new Hello(readText(in), readText(in), readText(in));
     if (in.isReadable()) {
-      throw new IllegalArgumentException(in.readableBytes() + " bytes after the greeting");
+      throw new IllegalArgumentException(
+          "the handshake has " + in.readableBytes() + " unexpected trailing bytes");
     }
     return hello;
   }
 
   static void readPreamble(ByteBuf in) {
     if (in.readableBytes() < 5) {
-      throw new IllegalArgumentException("a greeting of " + in.readableBytes() + " bytes");
+      throw new IllegalArgumentException(
+          "the handshake is too short (" + in.readableBytes() + " bytes)");
     }
     int magic = in.readInt();
     if (magic != MAGIC) {
-      throw new IllegalArgumentException(String.format("a greeting that begins with %08x", magic));
+      throw new IllegalArgumentException(
+          String.format(
+              "the handshake begins with %08x, which is not ssyncd's magic number", magic));
     }
     byte version = in.readByte();
     if (version != VERSION) {
-      throw new IllegalArgumentException("a greeting of version " + version);
+      throw new IllegalArgumentException(
+          "the handshake has the unsupported protocol version " + version);
     }
   }
 
@@ -78,11 +83,11 @@ record Hello(String cluster, String from, String to) {
 
   static String readText(ByteBuf in) {
     if (!in.isReadable()) {
-      throw new IllegalArgumentException("a greeting cut before a name");
+      throw new IllegalArgumentException("the handshake is truncated before a name");
     }
     int length = in.readUnsignedByte();
     if (in.readableBytes() < length) {
-      throw new IllegalArgumentException("a greeting cut within a name");
+      throw new IllegalArgumentException("the handshake is truncated within a name");
     }
     return in.readCharSequence(length, StandardCharsets.UTF_8).toString();
   }

@@ -16,7 +16,7 @@ public record Identity(String cluster, String self, Map<String, Endpoint> member
   public Identity {
     members = Map.copyOf(members);
     if (!members.containsKey(self)) {
-      throw new IllegalArgumentException(self + " is none of the members " + members.keySet());
+      throw new IllegalArgumentException(self + " is not in the member list " + members.keySet());
     }
     checkName("cluster", cluster);
     members.keySet().forEach(name -> checkName("member", name));

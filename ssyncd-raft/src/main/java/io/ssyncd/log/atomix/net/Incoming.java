@@ -99,7 +99,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
                     // Closing fails the handshake, which is not to be said as well.
                     unsafe(context, TlsFailure.late(GREETING_MILLIS));
                   } else if (from == null) {
-                    drop(context, "no greeting in " + GREETING_MILLIS + " ms");
+                    drop(context, "the peer sent no handshake within " + GREETING_MILLIS + " ms");
                   }
                 },
                 GREETING_MILLIS,
@@ -150,7 +150,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       counters.wrongKeys.increment();
       refuse(
           context,
-          Welcome.refused("it has a shared key, and this member none: " + Proofs.KEY_FILE));
+          Welcome.refused("only the connecting host has a shared key; check " + Proofs.KEY_FILE));
     } else if (who == null) {
       greeted(context, Hello.decode(in));
     } else {
@@ -199,10 +199,15 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
 
   private @Nullable Welcome refusal(Channel channel, Hello hello) {
     if (hello.isStrangers()) {
-      return Welcome.refused(identity.self() + " hears nobody who is no member, or not yet");
+      return Welcome.refused(identity.self() + " does not accept join requests at present");
     }
     if (!hello.cluster().equals(identity.cluster())) {
-      String why = "this is cluster " + identity.cluster() + ", not " + hello.cluster();
+      String why =
+          identity.self()
+              + " belongs to cluster "
+              + identity.cluster()
+              + ", not "
+              + hello.cluster();
       return introductions.get() == null ? Welcome.refused(why) : Welcome.ended(why);
     }
     // Without strangers to introduce, the door has looked at the address.
@@ -212,36 +217,40 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       return nobodys;
     }
     if (!hello.to().equals(identity.self())) {
-      return Welcome.refused("this is " + identity.self() + ", not " + hello.to());
+      return Welcome.refused(
+          "the member at this address is " + identity.self() + ", not " + hello.to());
     }
     if (!directory.knows(hello.from())) {
       return Welcome.stranger(noMember(hello.from()));
     }
     if (hello.from().equals(identity.self())) {
-      return Welcome.refused("somebody else is called " + identity.self() + " too");
+      return Welcome.refused("both hosts have the member name " + identity.self());
     }
     if (tls != null && (certified == null || !certified.member().equals(hello.from()))) {
       counters.wrongNames.increment();
       return Welcome.refused(
-          "the certificate is of " + certified + ", the greeting of " + hello.from());
+          "the connecting host claims to be "
+              + hello.from()
+              + ", but its certificate is for "
+              + certified);
     }
     return null;
   }
 
   private static String noMember(String who) {
-    return who + " is no member of this cluster";
+    return who + " is not a member of this cluster";
   }
 
   private void requested(ChannelHandlerContext context, String who, Frame frame) {
     if (frame.kind() != Frame.REQUEST) {
-      throw new IllegalArgumentException("an answer where requests are read");
+      throw new IllegalArgumentException("the peer sent a response where a request was expected");
     }
     if (!reach.passes(who, identity.self())) {
       return;
     }
     if (!directory.knows(who)) {
       // Removed while it was connected: it hears why when it connects again.
-      drop(context, noMember(who) + " any more");
+      drop(context, who + " is no longer a member of this cluster");
       return;
     }
     long delay = reach.delayMillis(who, identity.self());
@@ -265,7 +274,9 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
     try {
       answer = handler.on(who, frame.payload());
     } catch (RuntimeException e) {
-      complaints.about(context.channel(), frame.subject() + " of " + who + ": " + e);
+      complaints.about(
+          context.channel(),
+          "cannot handle the " + frame.subject() + " request from " + who + ": " + e);
       answer = CompletableFuture.failedFuture(e);
     }
     var unused =
@@ -284,7 +295,10 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (frame.size() > Frame.MAX_BYTES) {
-      reply(channel, to, Frame.failed(frame.id(), "an answer of " + frame.size() + " bytes"));
+      reply(
+          channel,
+          to,
+          Frame.failed(frame.id(), "the response is too large (" + frame.size() + " bytes)"));
       return;
     }
     if (!channel.isWritable()) {
@@ -310,7 +324,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
     if (tls != null && TlsFailure.is(cause)) {
       unsafe(context, TlsFailure.text(cause));
     } else if (cause instanceof java.io.IOException) {
-      log.debug("connection of {}", from, cause);
+      log.debug("An I/O error closed the connection from {}.", from, cause);
       Channels.close(context);
     } else {
       drop(context, String.valueOf(cause.getMessage()));

@@ -31,7 +31,7 @@ final class KeyDoor extends SimpleChannelInboundHandler<ByteBuf> {
     KeyExchange.Accepting begun = exchange;
     if (begun == null) {
       if (!KeyExchange.isOne(in)) {
-        refused(context, "it shows no key, and this member has one: " + Proofs.KEY_FILE);
+        refused(context, "only the accepting member has a shared key; check " + Proofs.KEY_FILE);
         return;
       }
       KeyExchange.Accepting greeted = new KeyExchange.Accepting(key, in);
@@ -45,9 +45,9 @@ final class KeyDoor extends SimpleChannelInboundHandler<ByteBuf> {
     } else {
       refused(
           context,
-          "the shared key is not the same on both: "
+          "the two hosts have different shared keys; check "
               + Proofs.KEY_FILE
-              + "; every byte of it counts, a blank or a byte-order mark too");
+              + "; the files must be identical, including spaces and byte-order marks");
     }
   }
 

@@ -65,19 +65,23 @@ final class KeyExchange {
 
   private static void expect(ByteBuf in, byte kind) {
     if (!isOne(in) || in.readableBytes() < 6) {
-      throw new IllegalArgumentException("no greeting with the shared key");
+      throw new IllegalArgumentException("the message is not a shared-key handshake");
     }
     in.skipBytes(5);
     byte found = in.readByte();
     if (found != kind) {
-      throw new IllegalArgumentException("kind " + found + " of a greeting instead of " + kind);
+      throw new IllegalArgumentException(
+          "the shared-key handshake has message type " + found + " instead of " + kind);
     }
   }
 
   private static byte[] last(ByteBuf in, int length) {
     if (in.readableBytes() != length) {
       throw new IllegalArgumentException(
-          "a greeting ends with " + in.readableBytes() + " bytes instead of " + length);
+          "the shared-key handshake ends with "
+              + in.readableBytes()
+              + " bytes instead of "
+              + length);
     }
     byte[] bytes = new byte[length];
     in.readBytes(bytes);

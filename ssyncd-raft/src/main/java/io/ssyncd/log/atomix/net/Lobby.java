@@ -75,7 +75,11 @@ final class Lobby {
   private void makeWay(@Nullable Channel drawn) {
     if (drawn != null) {
       counters.tooManyConnections.increment();
-      complaints.about(drawn, "it has not greeted, nor have " + MOST_UNKNOWN + " others");
+      complaints.about(
+          drawn,
+          "the connection was dropped because more than "
+              + MOST_UNKNOWN
+              + " connections were waiting for a handshake");
       Channels.close(drawn);
     }
   }

@@ -67,7 +67,7 @@ final class Outgoing {
   private boolean connecting;
   private boolean closed;
   private long attemptedAt = System.nanoTime() - PAUSE_NANOS;
-  private String lastFailure = "not connected yet";
+  private String lastFailure = "no connection has been made yet";
   private final Set<String> warned = new HashSet<>();
   private @Nullable Channel retired;
   private long madeWith;
@@ -109,12 +109,17 @@ final class Outgoing {
     if (frame.size() > Frame.MAX_BYTES) {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(
-              "a message of " + frame.size() + " bytes; the most are " + Frame.MAX_BYTES));
+              "the message has " + frame.size() + " bytes, but the limit is " + Frame.MAX_BYTES));
     }
     if (pending.size() >= MAX_PENDING) {
       counters.fullLinks.increment();
       return CompletableFuture.failedFuture(
-          new RejectedExecutionException(MAX_PENDING + " requests to " + to + " wait already"));
+          new RejectedExecutionException(
+              "the request queue for "
+                  + to
+                  + " is full ("
+                  + MAX_PENDING
+                  + " requests are pending)"));
     }
     PendingRequest one = pending.add(frame, timeout);
     Channel open;
@@ -154,7 +159,7 @@ final class Outgoing {
   private void resolveAndConnect() {
     Identity.Endpoint where = directory.where(to);
     if (where == null) {
-      failed(to + " is no member any more");
+      failed(to + " is no longer a member");
       return;
     }
     try {
@@ -183,7 +188,7 @@ final class Outgoing {
                     }
                   });
     } catch (UnknownHostException e) {
-      failed("unknown host " + where.host());
+      failed("the host name " + where.host() + " does not resolve");
     } catch (RuntimeException e) {
       failed(e.toString());
     }
@@ -251,7 +256,7 @@ final class Outgoing {
     }
     counters.connects.increment();
     refusals.forget(to);
-    log.debug("{} is connected to {}", identity.self(), to);
+    log.debug("{} is connected to {}.", identity.self(), to);
     pending.all().forEach(one -> write(made, one));
   }
 
@@ -269,7 +274,10 @@ final class Outgoing {
     }
     if (!open.isWritable()) {
       counters.fullLinks.increment();
-      pending.fail(one, new RejectedExecutionException("the connection to " + to + " is full"));
+      pending.fail(
+          one,
+          new RejectedExecutionException(
+              "the send buffer of the connection to " + to + " is full"));
       return;
     }
     var unused = open.writeAndFlush(one.frame().encode(open.alloc()));
@@ -300,7 +308,7 @@ final class Outgoing {
       }
     }
     if (dead != null) {
-      log.info("nothing is heard from {}: its connection is dropped", to);
+      log.info("Closing the connection to {} because that member has stopped responding.", to);
       Channels.close(dead);
     }
   }
@@ -314,7 +322,7 @@ final class Outgoing {
     String objection = open == null ? null : secured.objection(open);
     if (open != null && objection != null) {
       counters.outdatedCertificates.increment();
-      log.warn("the connection of {} to {} is closed: {}", identity.self(), to, objection);
+      log.warn("Closing the connection from {} to {}: {}.", identity.self(), to, objection);
       Channels.close(open);
     }
   }
@@ -360,12 +368,15 @@ final class Outgoing {
           one.answer()
               .completeExceptionally(
                   new IllegalStateException(
-                      to + " does not answer " + one.frame().subject() + " now"));
+                      to + " does not accept " + one.frame().subject() + " requests at present"));
       default ->
           one.answer()
               .completeExceptionally(
                   new IllegalStateException(
-                      to + " failed: " + new String(frame.payload(), StandardCharsets.UTF_8)));
+                      "the request failed on "
+                          + to
+                          + ": "
+                          + new String(frame.payload(), StandardCharsets.UTF_8)));
     }
   }
 
@@ -391,10 +402,10 @@ final class Outgoing {
       if (first) {
         Identity.Endpoint where = directory.where(to);
         log.warn(
-            "{} has no connection to {} at {}: {}",
+            "{} cannot connect to {} at {}: {}.",
             identity.self(),
             to,
-            where == null ? "no address" : where.host() + ":" + where.port(),
+            where == null ? "an unknown address" : where.host() + ":" + where.port(),
             why);
       }
     }
@@ -404,7 +415,7 @@ final class Outgoing {
       if (answer.toStranger() || answer.toGone()) {
         refusals.refused(to, answer);
       }
-      refused("it refuses us: " + answer.text());
+      refused("the peer refused the connection: " + answer.text());
     }
 
     @Override
@@ -435,7 +446,7 @@ final class Outgoing {
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
       counters.badFrames.increment();
-      log.debug("connection to {}", to, cause);
+      log.debug("An error closed the connection to {}.", to, cause);
       Channels.close(context);
     }
   }

@@ -77,7 +77,12 @@ final class PendingRequests {
         fail(
             request,
             new TimeoutException(
-                to + " did not answer " + request.frame().subject() + " in " + millis + " ms"));
+                to
+                    + " did not respond to the "
+                    + request.frame().subject()
+                    + " request within "
+                    + millis
+                    + " ms"));
       }
     }
     return silent;

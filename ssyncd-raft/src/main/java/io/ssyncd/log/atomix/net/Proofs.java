@@ -13,5 +13,5 @@ record Proofs(@Nullable Tls tls, @Nullable SharedKey key) {
   static final Proofs NONE = new Proofs(null, null);
 
   /** Where an operator names the key. */
-  static final String KEY_FILE = "cluster.key-file, or --key-file of a pair";
+  static final String KEY_FILE = "cluster.key-file (--key-file in pair mode)";
 }

@@ -21,7 +21,7 @@ final class Refusals {
   synchronized @Nullable String any() {
     return byMember.entrySet().stream()
         .findFirst()
-        .map(one -> one.getKey() + " says: " + one.getValue().text())
+        .map(one -> one.getKey() + " refused the connection: " + one.getValue().text())
         .orElse(null);
   }
 

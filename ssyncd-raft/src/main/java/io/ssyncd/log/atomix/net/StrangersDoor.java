@@ -26,7 +26,8 @@ final class StrangersDoor extends SimpleChannelInboundHandler<ByteBuf> {
         || frame.kind() != Frame.REQUEST
         || !frame.subject().equals(Introductions.SUBJECT)
         || !(context.channel().localAddress() instanceof InetSocketAddress at)) {
-      throw new IllegalArgumentException("a stranger may introduce itself, once, and no more");
+      throw new IllegalArgumentException(
+          "a host that is not a member may send only one join request per connection");
     }
     heard = true;
     var unused =
@@ -47,7 +48,7 @@ final class StrangersDoor extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    complaints.about(context.channel(), "an introduction: " + cause.getMessage());
+    complaints.about(context.channel(), "the join request failed: " + cause.getMessage());
     Channels.close(context);
   }
 }

@@ -75,7 +75,7 @@ public final class Tls {
     this.present = open(0);
     this.handshakes = Executors.newSingleThreadExecutor(this::thread);
     log.info(
-        "members prove who they are with TLS; the certificate of {} is valid until {}",
+        "Members authenticate each other with TLS. The certificate of {} is valid until {}.",
         self,
         present.credentials.validUntil());
   }
@@ -101,7 +101,8 @@ public final class Tls {
               .build(),
           generation);
     } catch (SSLException e) {
-      throw new IllegalStateException("the JDK's TLS refuses what was checked", e);
+      throw new IllegalStateException(
+          "Java's TLS implementation rejected the validated certificate or key", e);
     }
   }
 
@@ -164,7 +165,10 @@ public final class Tls {
       seen = now;
       failure = null;
       counters.tlsRenewals.increment();
-      log.info("certificate of {} renewed, valid until {}", self, present.credentials.validUntil());
+      log.info(
+          "Loaded the renewed certificate of {}, which is valid until {}.",
+          self,
+          present.credentials.validUntil());
     } catch (CredentialsException e) {
       // Files are replaced one after the other: what does not fit together is looked at once more.
       if (!now.equals(unfit)) {
@@ -174,7 +178,9 @@ public final class Tls {
       seen = now;
       failure = e.getMessage();
       counters.tlsRenewalFailures.increment();
-      log.warn("the changed certificate is not taken, the present one stays: {}", e.getMessage());
+      log.warn(
+          "Cannot load the changed TLS files, so the previous certificate stays in use: {}.",
+          e.getMessage());
     }
   }
 
@@ -186,9 +192,10 @@ public final class Tls {
       all.add(
           new LogWarning(
               "tls-renewal-failed",
-              "the files of cluster.tls have changed and cannot be used; what was read before stays"
-                  + " in use: "
-                  + failed));
+              "The files of cluster.tls have changed but cannot be loaded, so the previous"
+                  + " certificate stays in use: "
+                  + failed
+                  + "."));
     }
     exposure.ifPresent(text -> all.add(new LogWarning("key-readable", text)));
     present
@@ -207,7 +214,10 @@ public final class Tls {
     MemberName named = MemberName.of(certificates(channel)[0]);
     if (!named.cluster().equals(self.cluster())) {
       throw new CertificateException(
-          "the certificate is of " + named + ", this is cluster " + self.cluster());
+          "the peer's certificate "
+              + named
+              + " is for another cluster; cluster.name on this member is "
+              + self.cluster());
     }
     return named;
   }
@@ -227,13 +237,13 @@ public final class Tls {
   private static X509Certificate[] certificates(Channel channel) throws CertificateException {
     SslHandler handler = channel.pipeline().get(SslHandler.class);
     if (handler == null) {
-      throw new CertificateException("there is no TLS in this connection");
+      throw new CertificateException("the connection does not use TLS");
     }
     try {
       Certificate[] chain = handler.engine().getSession().getPeerCertificates();
       return Arrays.copyOf(chain, chain.length, X509Certificate[].class);
     } catch (SSLPeerUnverifiedException e) {
-      throw new CertificateException("it has shown no certificate", e);
+      throw new CertificateException("the peer presented no certificate", e);
     }
   }
 }

@@ -35,9 +35,9 @@ final class TlsFailure {
 
   /** What to say when nobody has failed, and the handshake is not done in time all the same. */
   static String late(long millis) {
-    return "the TLS handshake was not done in "
+    return "the TLS handshake did not complete within "
         + millis
-        + " ms: the other host, this one or the way between them is slow";
+        + " ms; one of the hosts or the network is slow";
   }
 
   /** What failed, said of the other end: "it ...", or "the certificate of ...". */
@@ -54,21 +54,24 @@ final class TlsFailure {
   private static @Nullable String known(Throwable cause) {
     String message = String.valueOf(cause.getMessage());
     if (cause instanceof NotSslRecordException) {
-      return "it speaks plain text, this member TLS";
+      return "the peer uses plain text, but this member uses TLS";
     }
     if (cause instanceof CertificateException) {
       return message;
     }
     if (cause instanceof ClosedChannelException
         || message.startsWith("Connection closed while SSL/TLS handshake")) {
-      return "it closed the connection during the TLS handshake: it ended, or did not wait longer";
+      return "the peer closed the connection during the TLS handshake, because it stopped or timed"
+                 + " out";
     }
     if (cause instanceof SSLException && message.contains(ALERT)) {
       String alert = message.substring(message.indexOf(ALERT) + ALERT.length());
-      return "it refuses our certificate, or our TLS: " + alert + "; its log says why";
+      return "the peer rejected this member's certificate or TLS settings ("
+          + alert
+          + "); see the peer's log for the reason";
     }
     if (message.contains("Empty client certificate chain") || message.contains("null cert chain")) {
-      return "it shows no certificate";
+      return "the peer presented no certificate";
     }
     return null;
   }

@@ -289,14 +289,14 @@ public final class Transport {
         String objection = secured.objection(each);
         if (objection != null) {
           counters.outdatedCertificates.increment();
-          complaints.about(each, "it is closed: " + objection);
+          complaints.about(each, "the peer's certificate is no longer accepted: " + objection);
           Channels.close(each);
         }
       }
       outgoing.values().forEach(each -> each.look(secured));
     } catch (RuntimeException e) {
       // An exception would end the looking for good.
-      log.error("looking after certificates failed", e);
+      log.error("The periodic check of the TLS certificates failed.", e);
     } finally {
       looking.set(false);
     }
@@ -313,7 +313,7 @@ public final class Transport {
               try {
                 resolver.execute(() -> look(secured));
               } catch (RejectedExecutionException e) {
-                log.debug("stopping: certificates are looked after no more");
+                log.debug("Certificate checks have ended because the transport is stopping.");
               }
             },
             LOOK_MILLIS,
@@ -347,7 +347,8 @@ public final class Transport {
     Outgoing to = outgoing.get(member);
     if (to == null) {
       return CompletableFuture.failedFuture(
-          new IllegalArgumentException("there is no other member " + member));
+          new IllegalArgumentException(
+              member + " is not one of the other members of this cluster"));
     }
     return to.ask(subject, payload, timeout);
   }

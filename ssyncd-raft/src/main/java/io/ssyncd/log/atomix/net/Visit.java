@@ -55,11 +55,11 @@ public final class Visit {
       send(out, Frame.request(1, Introductions.SUBJECT, request).encode(ALLOCATOR));
       return answer(in);
     } catch (SocketTimeoutException e) {
-      throw new IOException("no answer of " + text(to), e);
+      throw new IOException(text(to) + " did not respond before the timeout", e);
     } catch (EOFException e) {
       throw new IOException(text(to) + " closed the connection", e);
     } catch (IllegalArgumentException e) {
-      throw new IOException(text(to) + " answers with " + e.getMessage(), e);
+      throw new IOException(text(to) + " sent an invalid response: " + e.getMessage(), e);
     } catch (IOException e) {
       throw new IOException(text(to) + ": " + e.getMessage(), e);
     }
@@ -81,22 +81,23 @@ public final class Visit {
     }
     Welcome welcome = Welcome.decode(answer);
     if (!welcome.ok()) {
-      throw new IOException("it refuses us: " + welcome.text());
+      throw new IOException("the peer refused the connection: " + welcome.text());
     }
     if (exchange != null && !exchange.proved()) {
-      throw new IOException("it does not prove that it holds the shared key: --key-file");
+      throw new IOException("the peer did not prove that it has the shared key; check --key-file");
     }
   }
 
   private static byte[] answer(DataInputStream in) throws IOException {
     int length = in.readInt();
     if (length < 0 || length > Frame.MAX_BYTES) {
-      throw new IOException("it answers with " + length + " bytes");
+      throw new IOException("the peer's response has an invalid length of " + length + " bytes");
     }
     Frame frame = Frame.decode(Unpooled.wrappedBuffer(in.readNBytes(length)));
     if (frame.kind() != Frame.ANSWER) {
       throw new IOException(
-          "it cannot answer: " + new String(frame.payload(), StandardCharsets.UTF_8));
+          "the peer could not handle the join request: "
+              + new String(frame.payload(), StandardCharsets.UTF_8));
     }
     return frame.payload();
   }
@@ -104,7 +105,7 @@ public final class Visit {
   private static ByteBuf message(DataInputStream in) throws IOException {
     int length = in.readUnsignedShort();
     if (length > Hello.MAX_BYTES) {
-      throw new IOException("it greets with " + length + " bytes");
+      throw new IOException("the peer's handshake has an invalid length of " + length + " bytes");
     }
     byte[] bytes = new byte[length];
     in.readFully(bytes);

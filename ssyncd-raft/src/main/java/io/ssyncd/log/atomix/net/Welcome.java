@@ -49,7 +49,7 @@ record Welcome(int code, String text) {
   static Welcome decode(ByteBuf in) {
     Hello.readPreamble(in);
     if (!in.isReadable()) {
-      throw new IllegalArgumentException("an answer to a greeting without a code");
+      throw new IllegalArgumentException("the handshake response has no result code");
     }
     return new Welcome(in.readUnsignedByte(), Hello.readText(in));
   }
