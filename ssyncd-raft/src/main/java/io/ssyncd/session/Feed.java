@@ -19,11 +19,9 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
       Scope unused = new Scope(kind, name);
     } else if (!name.equals(ALL_TABLES)) {
       throw new IllegalArgumentException(
-          (kind == Kind.RECENT
-                  ? kind.word()
-                      + " records can only be selected as a whole, with \"*\", not by the name "
-                  : "all of " + kind.word() + " is")
-              + " one feed, \"*\", not "
+          "records of kind "
+              + kind.word()
+              + " can only be selected together, as \"*\", not as "
               + name);
     }
   }

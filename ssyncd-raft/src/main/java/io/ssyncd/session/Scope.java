@@ -46,11 +46,8 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
           "a "
               + what
               + (isFile
-                  ? "a "
-                      + (isFile
-                          ? " name must be a file name without a slash or a NUL: "
-                          : " name must not contain a NUL: ")
-                  : " name has no NUL: ")
+                  ? " name must be a file name, without a slash or a NUL: "
+                  : " name must not contain a NUL: ")
               + shown(name));
     }
   }

@@ -210,7 +210,7 @@ class EntryCodecTest {
     byte[] bytes = EntryCodec.encode(entry);
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(bytes, bytes.length + 1)))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("1 bytes too many, at byte " + bytes.length);
+        .hasMessageContaining("1 unexpected trailing bytes (at byte " + bytes.length);
   }
 
   /** Members of different releases read these bytes: they change only with the version. */
@@ -265,7 +265,7 @@ class EntryCodecTest {
         .hasMessageContaining("version 3");
     assertThatThrownBy(() -> EntryCodec.decode(otherKind))
         .isInstanceOf(UnsupportedEntryException.class)
-        .hasMessageContaining("records of kind 100");
+        .hasMessageContaining("record kind 100");
     assertThatThrownBy(() -> EntryCodec.decode(unknown))
         .isInstanceOf(UnsupportedEntryException.class)
         .hasMessageContaining("type 9");
@@ -278,14 +278,14 @@ class EntryCodecTest {
     padded[padded.length - 1] = 1;
     assertThatThrownBy(() -> EntryCodec.decode(padded))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("padding is not zero");
+        .hasMessageContaining("\"padding\" must be zero");
     byte[] short10 = EntryCodec.encode(new Entry.Purge(List.of(), 10, true));
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(short10, short10.length - 1)))
         .isInstanceOf(MalformedEntryException.class);
     byte[] put = EntryCodec.encode(new Entry.Purge(List.of(new Mutation.Put(recent(1))), 0, false));
     assertThatThrownBy(() -> EntryCodec.decode(put))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("deletes and padding");
+        .hasMessageContaining("deletions and padding");
     assertThatThrownBy(
             () -> EntryCodec.encode(new Entry.Purge(List.of(), EntryCodec.MAX_ENTRY_BYTES, true)))
         .isInstanceOf(IllegalArgumentException.class);
@@ -306,7 +306,7 @@ class EntryCodecTest {
     bytes[3] = (byte) 0xFF;
     assertThatThrownBy(() -> EntryCodec.decode(bytes))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("not UTF-8, at byte 3");
+        .hasMessageContaining("UTF-8 (at byte 3)");
   }
 
   @Test

@@ -88,7 +88,7 @@ class SavedTableTest {
       assertThatThrownBy(() -> read(cut)).isInstanceOf(UnusableSnapshotException.class);
     }
     assertThatThrownBy(() -> read(Arrays.copyOf(file, file.length + 1)))
-        .hasMessageContaining("more bytes after the end");
+        .hasMessageContaining("follows the end");
   }
 
   @Test
@@ -111,6 +111,6 @@ class SavedTableTest {
     file[9] = 3;
     assertThatThrownBy(() -> read(file))
         .isInstanceOf(UnusableSnapshotException.class)
-        .hasMessageContaining("format 3, this release reads 2");
+        .hasMessageContainingAll("version 3", "up to 2");
   }
 }

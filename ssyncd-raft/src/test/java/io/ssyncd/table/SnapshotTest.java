@@ -165,7 +165,7 @@ class SnapshotTest {
   void bytesAfterTheEndAreFound() {
     byte[] snapshot = rig.snapshot();
     assertThat(refused(Arrays.copyOf(snapshot, snapshot.length + 1)))
-        .hasMessageContaining("more bytes after the end")
+        .hasMessageContaining("follows the end")
         .hasMessageContaining("byte " + snapshot.length);
   }
 
@@ -173,7 +173,7 @@ class SnapshotTest {
   void anotherVersionIsNamed() {
     byte[] snapshot = rig.snapshot();
     snapshot[9] = 4;
-    assertThat(refused(snapshot)).hasMessageContaining("version 4, this release knows 3");
+    assertThat(refused(snapshot)).hasMessageContainingAll("version 4", "up to 3");
   }
 
   @Test

@@ -58,7 +58,7 @@ final class Halt {
    */
   HaltedError now(String why, Throwable cause) {
     if (reason.compareAndSet(null, why)) {
-      log.error("halting: {}", why, cause);
+      log.error("The Raft log is halting: {}", why, cause);
       Thread teller = new Thread(() -> onHalt.accept(why), "ssyncd-log-halt");
       teller.setDaemon(true);
       teller.start();

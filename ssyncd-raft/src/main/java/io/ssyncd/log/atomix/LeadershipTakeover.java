@@ -70,7 +70,7 @@ final class LeadershipTakeover {
   private CompletableFuture<Void> lead(long until) {
     return heard(until)
         .thenComposeAsync(
-            known -> known ? takeOver(until) : failed("no current leader is known"),
+            known -> known ? takeOver(until) : failed("no leader is known"),
             context.getThreadContext())
         .exceptionallyCompose(
             error ->

@@ -193,11 +193,9 @@ final class Member {
     if (peer == null || address == null || !peer.isOutboundBlocked()) {
       return failure;
     }
-    return (failure == null
-            ? "; that member can connect to this host, so check whether a firewall on either host"
-                  + " blocks port  in one direction"
-            : failure)
-        + ". It can connect to this host, so check whether a firewall on either host blocks port "
+    return (failure == null ? "no responses arrive" : failure)
+        + "; that member can connect to this host, so check whether a firewall on either host"
+        + " blocks port "
         + address.port()
         + " in one direction";
   }

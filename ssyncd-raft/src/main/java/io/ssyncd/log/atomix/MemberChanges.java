@@ -99,11 +99,8 @@ final class MemberChanges {
     if (known != null && known.witness() != address.witness()) {
       return MemberChangeResult.refused(
           name
-              + (known.witness()
-                  ? (known.witness() ? " is already a witness" : " is already a balancer")
-                      + "; to change its type, remove the member and add it again"
-                  : " is no witness")
-              + " already; to change that, remove it and add it again");
+              + (known.witness() ? " is already a witness" : " is already a balancer")
+              + "; to change its type, remove the member and add it again");
     }
     if (known == null && members.size() >= LogConfig.MAX_MEMBERS) {
       return MemberChangeResult.refused(
@@ -131,7 +128,7 @@ final class MemberChanges {
     rest.keySet().removeIf(other -> !votes(configured.get(other)));
     if (rest.values().stream().allMatch(MemberAddress::witness)) {
       return MemberChangeResult.refused(
-          name + " is the last voting balancer and cannot be removed");
+          name + " is the last voter that is not a witness and cannot be removed");
     }
     return force || !votes(configured.get(name)) ? null : majority(name, rest);
   }

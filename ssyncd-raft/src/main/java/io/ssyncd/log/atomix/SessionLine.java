@@ -233,7 +233,8 @@ final class SessionLine {
     if (answer instanceof Answer.Done ok) {
       onDone(step, ok);
     } else if (answer instanceof Answer.Later later) {
-      log.debug("{}: {}", step, later.why());
+      log.debug(
+          "The Raft client request {} was deferred and will be retried: {}", step, later.why());
       unsure = true;
       notBefore = System.nanoTime() + RETRY_NANOS;
       if (step == Step.COMMAND && later.perhapsTaken() && current != null) {
@@ -275,7 +276,7 @@ final class SessionLine {
   }
 
   private void onGone(Step step, Answer.Gone gone) {
-    log.debug("{}: {}", step, gone.why());
+    log.debug("The Raft client request {} found its session closed: {}", step, gone.why());
     if (step == Step.CLOSE) {
       doomed = 0;
       return;
@@ -291,7 +292,7 @@ final class SessionLine {
   }
 
   private void onBroken(Step step, Answer.Broken broken) {
-    log.warn("{}: {}", step, broken.why());
+    log.warn("The Raft client request {} failed: {}", step, broken.why());
     notBefore = System.nanoTime() + RETRY_NANOS;
     if (step == Step.COMMAND && current != null) {
       giveUp(current, broken.why());

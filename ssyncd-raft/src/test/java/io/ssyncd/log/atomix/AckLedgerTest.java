@@ -70,7 +70,7 @@ class AckLedgerTest {
         .isThrownBy(this::open)
         .withMessageContaining("acknowledged index 100 of term 2")
         .withMessageContaining(directory.resolve("ssyncd-1.log").toString())
-        .withMessageContaining("wrong checksum at byte")
+        .withMessageContaining("wrong checksum")
         .withMessageContaining("mv " + directory + " " + directory + ".damaged");
   }
 

@@ -156,7 +156,9 @@ class AtomixGuardsTest {
       machine.breaksOnRead = true;
       Node broken = cluster.start("m1", machine);
       await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
-      assertThat(broken.listener().haltReason()).contains("could not be read").contains("a bug");
+      assertThat(broken.listener().haltReason())
+          .contains("cannot read the snapshot")
+          .contains("a bug");
       assertThat(machine.size()).isZero();
       cluster.kill("m1");
       cluster.leader().propose("two");
@@ -178,7 +180,7 @@ class AtomixGuardsTest {
       cluster.node("m2").propose("poison");
       cluster.node("m2").propose("two");
       await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
-      assertThat(broken.listener().haltReason()).contains("could not be applied");
+      assertThat(broken.listener().haltReason()).contains("cannot apply");
       assertThat(machine.entries()).containsExactly("one");
       assertThat(cluster.node("m2").machine().entries()).containsExactly("one", "poison", "two");
     }

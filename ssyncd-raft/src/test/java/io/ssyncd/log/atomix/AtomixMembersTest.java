@@ -70,7 +70,7 @@ class AtomixMembersTest extends MembersContract {
       network.heal();
       Node back = cluster.start(forgetful);
       await().atMost(LogCluster.PATIENCE).until(() -> back.log().outside() != null);
-      assertThat(back.log().outside()).contains("lost its log").contains(leader.name());
+      assertThat(back.log().outside()).contains("lost its Raft log").contains(leader.name());
       assertThatThrownBy(() -> cluster.node(behind).propose("three"))
           .as("no leader without the only one that holds the second entry")
           .hasCauseInstanceOf(LogUnavailableException.class);
@@ -110,7 +110,7 @@ class AtomixMembersTest extends MembersContract {
       log.start(new io.ssyncd.log.RecordingMachine(), new io.ssyncd.log.RecordingListener());
       try {
         await().atMost(LogCluster.PATIENCE).until(() -> log.outside() != null);
-        assertThat(log.outside()).contains("no member of this cluster");
+        assertThat(log.outside()).contains("not a member of this cluster");
         await()
             .atMost(LogCluster.PATIENCE)
             .until(

@@ -94,16 +94,15 @@ class DiskSpaceTest {
       await().atMost(LogCluster.PATIENCE).until(() -> !full.log().warnings().isEmpty());
       assertThat(full.log().warnings().get(0).text())
           .contains(small.toString())
-          .contains("the bound is 8 MiB")
-          .contains("cluster.min-free");
+          .contains("(cluster.min-free) is 8 MiB");
       full.propose("two");
 
       Path filler = fillTo(6);
       await().atMost(LogCluster.PATIENCE).until(() -> full.listener().haltReason() != null);
       assertThat(full.listener().haltReason())
           .contains(small.toString())
-          .contains("the bound is 8 MiB")
-          .contains("make room");
+          .contains("(cluster.min-free) is 8 MiB")
+          .contains("free some disk space");
       await().atMost(LogCluster.PATIENCE).until(() -> full.log().status().role() == Role.INACTIVE);
       cluster.kill("m1");
       cluster.leader().propose("three");
@@ -111,7 +110,7 @@ class DiskSpaceTest {
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> cluster.start("m1"))
           .withMessageContaining(small.toString())
-          .withMessageContaining("the bound is 8 MiB");
+          .withMessageContaining("(cluster.min-free) is 8 MiB");
       Files.delete(filler);
       Node again = cluster.start("m1");
       cluster.awaitEqual();
@@ -134,7 +133,7 @@ class DiskSpaceTest {
                 cluster.node("m2").log().propose(large).get(10, TimeUnit.SECONDS);
                 return full.listener().haltReason() != null;
               });
-      assertThat(full.listener().haltReason()).contains("could not be written").contains("space");
+      assertThat(full.listener().haltReason()).contains("cannot write", "disk is full");
       Files.delete(small.resolve("filler"));
       cluster.kill("m1");
       cluster.start("m1");

@@ -143,7 +143,7 @@ class DurabilityTest {
       disks.get(broken.name()).broken = true;
       cluster.leader().propose("one");
       await().atMost(LogCluster.PATIENCE).until(() -> broken.listener().haltReason() != null);
-      assertThat(broken.listener().haltReason()).contains("synced").contains("no space left");
+      assertThat(broken.listener().haltReason()).contains("cannot sync").contains("no space left");
       await()
           .atMost(LogCluster.PATIENCE)
           .until(() -> broken.log().status().role() == Role.INACTIVE);

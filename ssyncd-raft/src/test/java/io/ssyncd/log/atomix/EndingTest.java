@@ -30,9 +30,9 @@ class EndingTest {
             .step("five", () -> taken.add("five"))
             .done();
     assertThat(taken).containsExactly("one", "two", "three", "four", "five");
-    assertThat(told).hasMessageContaining("two did not end in order");
+    assertThat(told).hasMessageContaining("shut down two");
     assertThat(told.getSuppressed()).hasSize(1);
-    assertThat(told.getSuppressed()[0]).hasMessageContaining("four did not end in order");
+    assertThat(told.getSuppressed()[0]).hasMessageContaining("shut down four");
   }
 
   @Test

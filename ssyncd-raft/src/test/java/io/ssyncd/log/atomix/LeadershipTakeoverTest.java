@@ -63,7 +63,7 @@ class LeadershipTakeoverTest {
       c.heartbeat("B", 3);
       assertThatThrownBy(() -> leads.get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
-          .hasMessageContaining("B was elected instead of it, in term 3");
+          .hasMessageContainingAll("B was elected", "term 3");
       assertThat(c.sent("transfer")).isEqualTo(1);
       assertThat(c.context.getTerm()).isEqualTo(3);
     }

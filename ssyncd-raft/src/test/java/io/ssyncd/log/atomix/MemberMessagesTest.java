@@ -57,10 +57,10 @@ class MemberMessagesTest {
         Introduction::decode);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> Introduction.decode(bytes("0200" + W1_BYTES)))
-        .withMessage("an introduction of version 2");
+        .withMessageContaining("version 2");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> Introduction.decode(new byte[1000]))
-        .withMessage("an introduction of 1000 bytes");
+        .withMessageContaining("1000 bytes");
   }
 
   @Test

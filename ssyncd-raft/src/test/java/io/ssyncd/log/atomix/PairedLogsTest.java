@@ -165,7 +165,7 @@ class PairedLogsTest {
     AtomixLog old = start(config("pair-1", "a", both, false));
     await()
         .atMost(Duration.ofSeconds(30))
-        .until(() -> String.valueOf(old.outside()).contains("this is cluster pair-2, not pair-1"));
+        .until(() -> String.valueOf(old.outside()).contains("cluster pair-2, not pair-1"));
     assertThat(old.outside()).contains("with an empty directory");
     assertThat(old.status().quorum()).isFalse();
     old.abort();

@@ -50,7 +50,7 @@ class TlsClusterTest {
       assertThatThrownBy(() -> new AtomixLog(config).start(null, null))
           .isInstanceOf(LogRefusedException.class)
           .hasMessageContaining("cluster.tls.certificate: ")
-          .hasMessageContaining("is the certificate of ssyncd://contract/m2");
+          .hasMessageContaining("is for ssyncd://contract/m2");
     }
   }
 }

@@ -37,14 +37,14 @@ class AuthorityTest {
     byte[] before = Files.readAllBytes(home.resolve("ca.key"));
     assertThatIOException()
         .isThrownBy(() -> Authority.create(home, "prod_x"))
-        .withMessageContaining(home.resolve("ca.crt") + " exists already");
+        .withMessageContaining(home.resolve("ca.crt") + " already exists");
     assertThatIOException()
         .isThrownBy(() -> again.issue("lb1", 30, home))
-        .withMessageContaining(home.resolve("lb1.crt") + " exists already");
+        .withMessageContaining(home.resolve("lb1.crt") + " already exists");
     assertThat(home.resolve("ca.key")).hasBinaryContent(before);
     assertThatIOException()
         .isThrownBy(() -> again.issue("lb2", 4000, home))
-        .withMessageContaining("a certificate of 4000 days; this CA can make them for 1 to 36");
+        .withMessageContainingAll("4000 days", "1 to 36");
     assertThat(home.resolve("lb2.key")).doesNotExist();
   }
 

@@ -55,7 +55,7 @@ class CredentialsTest {
   void aFileThatIsNotThereIsNamed() throws IOException {
     TlsFiles files = files();
     Files.delete(files.key());
-    refused(files, LB1, Part.KEY, files.key() + ": does not exist");
+    refused(files, LB1, Part.KEY, files.key() + ": the file does not exist");
     Files.delete(files.ca());
     refused(files, LB1, Part.CA, files.ca() + ": does not exist");
     Files.delete(files.certificate());
@@ -71,11 +71,11 @@ class CredentialsTest {
     assertThatThrownBy(() -> Credentials.load(files, LB1)).message().doesNotContain("secret");
     refused(files, LB1, Part.KEY, files.key() + ": ");
     Files.writeString(files.key(), "nothing");
-    refused(files, LB1, Part.KEY, "holds no private key in PEM");
+    refused(files, LB1, Part.KEY, "no PEM private key");
     Files.writeString(files.ca(), "nothing");
-    refused(files, LB1, Part.CA, files.ca() + ": holds no certificate in PEM");
+    refused(files, LB1, Part.CA, files.ca() + ": the file contains no PEM certificate");
     Files.write(files.certificate(), new byte[TlsFiles.MAX_BYTES + 1]);
-    refused(files, LB1, Part.CERTIFICATE, "has more than " + TlsFiles.MAX_BYTES + " bytes");
+    refused(files, LB1, Part.CERTIFICATE, TlsFiles.MAX_BYTES + " bytes");
   }
 
   @ParameterizedTest
@@ -101,7 +101,7 @@ class CredentialsTest {
   void theKeyOfAnotherCertificateIsRefused() throws IOException {
     TlsFiles files = files();
     Files.writeString(files.key(), Files.readString(TestCertificates.of("test", "lb2").key()));
-    refused(files, LB1, Part.KEY, "is not the key of the certificate in " + files.certificate());
+    refused(files, LB1, Part.KEY, "does not match the certificate in " + files.certificate());
   }
 
   @Test
@@ -111,9 +111,12 @@ class CredentialsTest {
         files,
         new MemberName("test", "lb2"),
         Part.CERTIFICATE,
-        "is the certificate of ssyncd://test/lb1, this node is ssyncd://test/lb2");
+        "ssyncd://test/lb1, but this member is ssyncd://test/lb2");
     refused(
-        files, new MemberName("prod", "lb1"), Part.CERTIFICATE, "this node is ssyncd://prod/lb1");
+        files,
+        new MemberName("prod", "lb1"),
+        Part.CERTIFICATE,
+        "for cluster test, but cluster.name is prod");
   }
 
   @Test
@@ -122,7 +125,7 @@ class CredentialsTest {
     TlsFiles mixed =
         new TlsFiles(
             own.certificate(), own.key(), TestCertificates.of("stranger", "test", "lb1").ca());
-    refused(mixed, LB1, Part.CERTIFICATE, "is of none of the authorities in " + mixed.ca());
+    refused(mixed, LB1, Part.CERTIFICATE, "another CA than the one in " + mixed.ca());
   }
 
   @Test
@@ -132,7 +135,7 @@ class CredentialsTest {
         new TlsFiles(own.certificate(), own.key(), own.certificate()),
         LB1,
         Part.CA,
-        "ssyncd://test/lb1 is no certification authority");
+        "ssyncd://test/lb1 is not a CA");
   }
 
   @Test
@@ -154,15 +157,14 @@ class CredentialsTest {
         TestCertificates.lasting("test", "lb1", "+5d", 5),
         LB1,
         Part.CERTIFICATE,
-        "is not valid yet, or a clock is wrong");
+        "is not valid yet");
   }
 
   @Test
   void aKeyThatEverybodyCanReadIsAWarning() throws Exception {
     TlsFiles files = files();
     Files.setPosixFilePermissions(files.key(), PosixFilePermissions.fromString("rw-r--r--"));
-    assertThat(files.exposure().orElseThrow())
-        .contains("everybody on this host can read the private key " + files.key());
+    assertThat(files.exposure().orElseThrow()).contains("chmod 600 " + files.key());
   }
 
   @Test

@@ -51,10 +51,8 @@ final class Allowed {
     return address != null && admits(address)
         ? null
         : Welcome.stranger(
-            (address == null
-                    ? " is not a member's address and is not listed in cluster.allow on "
-                    : address.getHostAddress())
-                + " is the address of no member of this cluster, and not in cluster.allow of "
+            (address == null ? "an unknown address" : address.getHostAddress())
+                + " is not a member's address and is not listed in cluster.allow on "
                 + self);
   }
 

@@ -65,9 +65,9 @@ final class FirstBytes extends ByteToMessageDecoder {
                 Welcome.refused(
                         tls
                             ? "the accepting member uses TLS; configure cluster.tls on all members"
-                                  + " or on none"
+                                + " or on none"
                             : "the accepting member uses plain text; configure cluster.tls on all"
-                                  + " members or on none")
+                                + " members or on none")
                     .encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }

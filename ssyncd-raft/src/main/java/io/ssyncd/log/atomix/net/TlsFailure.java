@@ -62,7 +62,7 @@ final class TlsFailure {
     if (cause instanceof ClosedChannelException
         || message.startsWith("Connection closed while SSL/TLS handshake")) {
       return "the peer closed the connection during the TLS handshake, because it stopped or timed"
-                 + " out";
+          + " out";
     }
     if (cause instanceof SSLException && message.contains(ALERT)) {
       String alert = message.substring(message.indexOf(ALERT) + ALERT.length());

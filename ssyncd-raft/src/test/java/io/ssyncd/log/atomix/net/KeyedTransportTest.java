@@ -73,7 +73,7 @@ class KeyedTransportTest {
   void anotherKeyIsRefusedAndBothSidesAreTold() throws Exception {
     Transport a = keyed("a", "k");
     Transport b = keyed("b", "l");
-    awaitFailure(a, "b", "the shared key is not the same on both");
+    awaitFailure(a, "b", "different shared keys");
     assertThat(wrongKeys(b)).isPositive();
   }
 
@@ -92,7 +92,7 @@ class KeyedTransportTest {
   void whoOnlyPretendsToBeTheMemberIsNotBelieved() throws Exception {
     try (ServerSocket unused = impostor(Welcome.OK)) {
       Transport a = keyed("a", "k");
-      awaitFailure(a, "b", "does not prove that it holds the shared key");
+      awaitFailure(a, "b", "did not prove");
       assertThat(wrongKeys(a)).isPositive();
     }
   }
@@ -113,7 +113,7 @@ class KeyedTransportTest {
   void thatOurAddressIsNobodysIsToldBeforeTheKey() throws Exception {
     try (ServerSocket unused = impostor(Welcome.stranger("empty the directory"))) {
       Transport a = keyed("a", "k");
-      awaitFailure(a, "b", "the address of this host is no member's there");
+      awaitFailure(a, "b", "cluster.allow");
       assertThat(a.outside()).contains("cluster.allow").doesNotContain("directory");
       assertThat(a.gone()).isFalse();
     }
@@ -158,7 +158,7 @@ class KeyedTransportTest {
       socket.getOutputStream().write(hello);
       ByteBuf unused = message(socket);
       socket.getOutputStream().write(proof);
-      assertThat(Welcome.decode(message(socket)).text()).contains("not the same on both");
+      assertThat(Welcome.decode(message(socket)).text()).contains("different shared keys");
     }
     assertThat(wrongKeys(b)).isEqualTo(1);
   }
@@ -213,7 +213,7 @@ class KeyedTransportTest {
         .isEqualTo("new at " + members.get("b").host());
     assertThatIOException()
         .isThrownBy(() -> visit("l"))
-        .withMessageContaining("the shared key is not the same on both");
+        .withMessageContaining("different shared keys");
   }
 
   private byte[] visit(String key) throws IOException {

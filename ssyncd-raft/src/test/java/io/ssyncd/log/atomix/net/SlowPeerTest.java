@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 /** A host that is slow is not called a stranger, nor is its certificate blamed. */
 @Tag("long")
 class SlowPeerTest {
-  private static final String CAUSE = "the TLS handshake was not done in 3000 ms: the other host";
+  private static final String CAUSE = "TLS handshake did not complete within 3000 ms";
 
   private final Echoes echoes = new Echoes();
   private final Logger log = (Logger) LoggerFactory.getLogger(SlowPeerTest.class.getPackageName());
@@ -66,7 +66,7 @@ class SlowPeerTest {
       awaitFailure(a, "b", CAUSE);
       assertThat(saidOf(silent.getInetAddress().getHostAddress()))
           .isNotEmpty()
-          .allSatisfy(line -> assertThat(line).contains("a has no connection to b", CAUSE));
+          .allSatisfy(line -> assertThat(line).contains("a cannot connect to b", CAUSE));
     }
   }
 

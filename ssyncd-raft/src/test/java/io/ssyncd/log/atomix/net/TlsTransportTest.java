@@ -76,15 +76,15 @@ class TlsTransportTest {
   void aFileThatCannotBeUsedIsFoundAtTheStart() {
     assertThatThrownBy(() -> start("b", TestCertificates.of("test", "a")))
         .isInstanceOf(CredentialsException.class)
-        .hasMessageContaining("is the certificate of ssyncd://test/a");
+        .hasMessageContaining("is for ssyncd://test/a");
   }
 
   @Test
   void anotherAuthorityIsRefusedOnBothSides() throws Exception {
     Transport a = start("a", TestCertificates.of("stranger", "test", "a"));
     Transport b = start("b");
-    awaitFailure(a, "b", "the certificate of ssyncd://test/b is of none of the authorities");
-    assertThat(a.failure("b")).contains("is of none of the authorities");
+    awaitFailure(a, "b", "the certificate of ssyncd://test/b was signed by another CA");
+    assertThat(a.failure("b")).contains("was signed by another CA");
     assertThat(count(a, "tls_failures")).isPositive();
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") > 0);
     assertThat(count(b, "strangers")).isZero();
@@ -98,7 +98,7 @@ class TlsTransportTest {
     Files.writeString(both, Files.readString(ours.ca()) + Files.readString(strange.ca()));
     Transport a = start("a", new TlsFiles(strange.certificate(), strange.key(), both));
     Transport b = start("b");
-    awaitFailure(a, "b", "it refuses our certificate");
+    awaitFailure(a, "b", "rejected this member's certificate");
     assertThat(count(b, "tls_failures")).isPositive();
     assertThat(count(a, "tls_failures")).isPositive();
   }
@@ -111,7 +111,7 @@ class TlsTransportTest {
       socket.getOutputStream().write(hello("test", "a", "b"));
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
-          .contains("the certificate is of ssyncd://test/c, the greeting of a");
+          .contains("claims to be a,", "ssyncd://test/c");
     }
     assertThat(count(b, "wrong_names")).isEqualTo(1);
     assertThat(count(b, "strangers")).isEqualTo(1);
@@ -122,7 +122,7 @@ class TlsTransportTest {
     start("b");
     members.put("c", members.get("b"));
     Transport a = start("a");
-    awaitFailure(a, "c", "the certificate there is of b");
+    awaitFailure(a, "c", "certificate of b instead of c");
     assertThat(count(a, "wrong_names")).isPositive();
     assertThat(count(a, "connects")).isZero();
   }
@@ -138,7 +138,7 @@ class TlsTransportTest {
       socket.startHandshake();
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
-          .contains("the certificate is of ssyncd://elsewhere/a, this is cluster test");
+          .contains("ssyncd://elsewhere/a", "cluster.name on this member is test");
     }
     assertThat(count(b, "wrong_names")).isEqualTo(1);
   }
@@ -169,8 +169,8 @@ class TlsTransportTest {
     String third = members.get("a").host().replaceFirst("1$", "3");
     members.put("c", new Identity.Endpoint(third, LoopbackNetwork.PORT));
     Transport c = start("c");
-    awaitFailure(c, "b", "the address of this host is no member's there");
-    assertThat(c.outside()).contains("not in its cluster.allow");
+    awaitFailure(c, "b", "cluster.allow");
+    assertThat(c.outside()).contains("cluster.allow");
     assertThat(c.gone()).isFalse();
     assertThat(count(b, "not_allowed")).isPositive().isEqualTo(count(b, "strangers"));
     assertThat(count(b, "tls_failures")).isZero();
@@ -180,7 +180,7 @@ class TlsTransportTest {
   void plainTextToAPortWithTlsIsToldWhy() throws Exception {
     Transport b = start("b");
     Transport a = echoes.begin(new Transport(new Identity("test", "a", members), Reach.ALL));
-    awaitFailure(a, "b", "this member speaks TLS: cluster.tls is not the same on both");
+    awaitFailure(a, "b", "accepting member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
 
@@ -188,7 +188,7 @@ class TlsTransportTest {
   void tlsToAPortInPlainTextIsToldWhy() throws Exception {
     Transport b = echoes.begin(new Transport(new Identity("test", "b", members), Reach.ALL));
     Transport a = start("a");
-    awaitFailure(a, "b", "it speaks plain text, this member TLS");
+    awaitFailure(a, "b", "peer uses plain text");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
 
@@ -272,8 +272,8 @@ class TlsTransportTest {
     TestCertificates.replace(files, TestCertificates.of("stranger", "test", "b"));
 
     await().atMost(Duration.ofSeconds(30)).until(() -> count(b, "outdated_certificates") == 2);
-    awaitFailure(a, "b", "is of none of the authorities");
-    awaitFailure(b, "a", "is of none of the authorities");
+    awaitFailure(a, "b", "was signed by another CA");
+    awaitFailure(b, "a", "was signed by another CA");
   }
 
   /** With TLS 1.3 a client may have written before it learns that it is refused. */

@@ -105,7 +105,7 @@ class TransportTest {
     assertThatThrownBy(() -> a.ask("b", "boom", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageContaining("broken");
     assertThatThrownBy(() -> a.ask("b", "nothing", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("does not answer nothing");
+        .hasMessageContaining("does not accept nothing");
     assertThat(echo(a, "b")).isEqualTo("a:hi");
   }
 
@@ -139,7 +139,7 @@ class TransportTest {
       assertThatThrownBy(
               () -> a.ask("b", "echo", HI, Duration.ofSeconds(10)).get(8, TimeUnit.SECONDS))
           .hasCauseInstanceOf(ConnectException.class)
-          .hasMessageContaining("did not answer the greeting");
+          .hasMessageContaining("did not respond to the handshake");
     }
     start("b");
     await().atMost(Duration.ofSeconds(10)).until(() -> echoes(a, "b"));
@@ -166,7 +166,7 @@ class TransportTest {
     Transport a = start("a", "elsewhere", Reach.ALL);
     Transport b = start("b");
     assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("this is cluster test, not elsewhere");
+        .hasMessageContaining("cluster test, not elsewhere");
     assertThat(b.counters().snapshot()).containsEntry("strangers", 1L);
   }
 
@@ -176,7 +176,7 @@ class TransportTest {
     members.put("c", members.get("a"));
     Transport c = start("c");
     assertThatThrownBy(() -> c.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("c is no member of this cluster");
+        .hasMessageContaining("c is not a member");
   }
 
   @Test
@@ -185,7 +185,7 @@ class TransportTest {
     members.put("c", members.get("b"));
     Transport a = start("a");
     assertThatThrownBy(() -> a.ask("c", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("this is b, not c");
+        .hasMessageContaining("is b, not c");
   }
 
   @Test
@@ -265,7 +265,7 @@ class TransportTest {
       all.add(a.ask("b", "never", HI, Duration.ofSeconds(30)));
     }
     assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(1, TimeUnit.SECONDS))
-        .hasMessageContaining("wait already");
+        .hasMessageContaining("request queue");
     assertThat(all).noneMatch(CompletableFuture::isDone);
     assertThat(a.counters().snapshot()).containsEntry("full_links", 1L);
   }
@@ -317,7 +317,7 @@ class TransportTest {
       socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3});
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
-          .contains("this member speaks plain text");
+          .contains("accepting member uses plain text");
       assertThat(readAll(socket)).isZero();
     }
     assertThat(b.counters().snapshot()).containsEntry("mixed_transports", 1L);
@@ -361,7 +361,7 @@ class TransportTest {
     started.add(stranger);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
     await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.outside() != null);
-    assertThat(stranger.outside()).contains("c is no member");
+    assertThat(stranger.outside()).contains("c is not a member");
     here.members(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> echoes(stranger, "a"));
     assertThat(stranger.outside()).isNull();

@@ -1,0 +1,57 @@
+package io.ssyncd.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.daemon.control.Exit;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+class TlsCommandTest {
+  /** The text of one flush of standard error, and the files that existed at that moment. */
+  private record Progress(String text, List<String> files) {}
+
+  @Test
+  void initAndMemberReportEachCertificateBeforeCreatingIt(@TempDir Path dir) {
+    assertThat(run(dir, "init", "--cluster=prod", "--member=lb1", "--member=lb2", "--dir=" + dir))
+        .satisfiesExactly(
+            step -> assertStep(step, "CA of cluster prod"),
+            step -> assertStep(step, "lb1 (1 of 2)", "ca.crt"),
+            step -> assertStep(step, "lb2 (2 of 2)", "ca.crt", "lb1.crt"));
+
+    assertThat(run(dir, "member", "lb3", "--dir=" + dir))
+        .satisfiesExactly(step -> assertStep(step, "lb3 (1 of 1)", "ca.crt", "lb1.crt", "lb2.crt"));
+  }
+
+  private static void assertStep(Progress step, String text, String... certificates) {
+    assertThat(step.text()).contains(text).hasLineCount(1);
+    assertThat(step.files())
+        .filteredOn(name -> name.endsWith(".crt"))
+        .containsExactlyInAnyOrder(certificates);
+  }
+
+  private static List<Progress> run(Path dir, String... arguments) {
+    List<Progress> steps = new ArrayList<>();
+    StringWriter err =
+        new StringWriter() {
+          @Override
+          public void flush() {
+            if (!getBuffer().isEmpty()) {
+              steps.add(new Progress(toString(), List.of(dir.toFile().list())));
+              getBuffer().setLength(0);
+            }
+          }
+        };
+    CommandLine command =
+        new CommandLine(new TlsCommand())
+            .setOut(new PrintWriter(new StringWriter()))
+            .setErr(new PrintWriter(err));
+    assertThat(command.execute(arguments)).isEqualTo(Exit.OK);
+    return steps;
+  }
+}
