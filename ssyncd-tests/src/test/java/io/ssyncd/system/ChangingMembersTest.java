@@ -112,7 +112,7 @@ class ChangingMembersTest {
             cluster
                 .member("lb2")
                 .output()
-                .contains(stranger.host().address() + " is the address of no member"));
+                .contains(stranger.host().address() + " is not a member's address"));
     assertThat(voters(leader)).containsExactly(FIRST);
     assertThat(stranger.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
         .isZero();
@@ -201,7 +201,7 @@ class ChangingMembersTest {
     assertThat(asked.ctl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
     Command.Result none = asked.ctl("member", "remove", unknown.name());
     assertThat(none.exit()).isEqualTo(64);
-    assertThat(none.err()).contains("there is no member lb4");
+    assertThat(none.err()).contains("lb4 is not a member");
     Command.Result taken = asked.ctl("member", "add", "lb4", asked.address());
     assertThat(taken.exit()).isEqualTo(64);
     assertThat(taken.err()).contains("the address of " + asked.name());

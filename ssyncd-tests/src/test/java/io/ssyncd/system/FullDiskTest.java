@@ -80,7 +80,7 @@ class FullDiskTest {
     assertThat(status.out().replaceAll("\\s+", " "))
         .contains("takes no part in its cluster")
         .contains("the disk of " + data)
-        .contains("the bound is " + BOUND_MIB + " MiB")
+        .contains("(cluster.min-free) is " + BOUND_MIB + " MiB")
         .contains("rejoins automatically");
   }
 

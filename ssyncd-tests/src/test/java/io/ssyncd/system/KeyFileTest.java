@@ -60,7 +60,7 @@ class KeyFileTest {
       cluster.awaitThat(
           "who has no key is told so, and takes no part",
           () ->
-              next.output().contains("it refuses us: it shows no key")
+              next.output().contains("only the accepting member has a shared key")
                   && next.status().filter(s -> s.path("leader").asText("").isEmpty()).isPresent());
     }
   }

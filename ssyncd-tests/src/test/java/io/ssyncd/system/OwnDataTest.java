@@ -40,7 +40,7 @@ class OwnDataTest {
         assertThat(Command.run(List.of("find", "" + member.data(), "-perm", "/077")).out())
             .isEmpty();
         assertThat(daemon.output())
-            .containsOnlyOnce(member.data() + " was open to others (mode 755): closed");
+            .containsOnlyOnce("could access " + member.data() + " (mode 755)");
         assertThat(member.trackFile()).satisfies(file -> assertThat(mode(file)).isEqualTo(0644));
       }
     }

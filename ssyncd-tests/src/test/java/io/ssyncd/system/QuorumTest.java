@@ -52,7 +52,7 @@ class QuorumTest {
           .isEqualTo("unavailable");
       assertThat(cleared.join().exit()).isEqualTo(75);
       assertThat(alone.exit()).isEqualTo(75);
-      assertThat(alone.err()).contains("did not take the lead").doesNotContain("Exception");
+      assertThat(alone.err()).contains("did not become leader").doesNotContain("Exception");
 
       JsonNode written =
           JSON.readTree(survivor.ctl("-o", "json", "write", "--last-known", "http").ok().out());

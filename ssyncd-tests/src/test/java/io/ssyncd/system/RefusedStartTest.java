@@ -85,7 +85,7 @@ class RefusedStartTest {
       member.reconfigure(member.host().address(), host);
 
       assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
-      assertThat(member.output()).contains("cannot listen on " + host);
+      assertThat(member.output()).contains("Cannot listen on " + host);
     }
   }
 
@@ -178,7 +178,7 @@ class RefusedStartTest {
     Member member = one(spec().line("http.farms." + "f".repeat(200) + " {}"));
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains("a farm name has 1 to 26 bytes, not 200");
+    assertThat(member.output()).contains("1 to 26 bytes, but has 200");
   }
 
   private ClusterSpec spec() {

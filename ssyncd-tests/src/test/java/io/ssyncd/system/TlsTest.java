@@ -60,7 +60,7 @@ class TlsTest {
       socket.setSoTimeout(20_000);
       socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
       assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("this member speaks TLS");
+          .contains("accepting member uses TLS");
     }
     cluster.awaitThat(
         "a complaint that names both sides",
@@ -68,9 +68,9 @@ class TlsTest {
             member
                 .output()
                 .matches(
-                    "(?s).*a connection from /127[0-9.:]+ to "
+                    "(?s).*A connection from /127[0-9.:]+ to "
                         + member.name()
-                        + ": it speaks plain text, this member TLS.*"));
+                        + " failed: the peer uses plain text.*"));
   }
 
   private void aRenewedCertificateIsTaken(Cluster cluster, Member member) throws IOException {
@@ -83,11 +83,7 @@ class TlsTest {
     }
     cluster.awaitThat(
         "the renewed certificate in use",
-        () ->
-            member
-                .output()
-                .contains(
-                    "certificate of ssyncd://test/" + member.name() + " renewed, valid until"));
+        () -> member.output().contains("renewed certificate of ssyncd://test/" + member.name()));
     assertThat(cluster.awaitSessions("f1", SESSIONS)).isNotNull();
   }
 
@@ -108,12 +104,12 @@ class TlsTest {
                   .findFirst());
       cluster.awaitThat(
           "a complaint of the stranger",
-          () -> strange.output().contains("is of none of the authorities in"));
+          () -> strange.output().contains("was signed by another CA"));
       cluster.awaitThat(
           "a complaint about the stranger",
           () ->
-              cluster.member("lb1").output().contains("lb1 has no connection to lb3 at")
-                  || cluster.member("lb2").output().contains("lb2 has no connection to lb3 at"));
+              cluster.member("lb1").output().contains("lb1 cannot connect to lb3 at")
+                  || cluster.member("lb2").output().contains("lb2 cannot connect to lb3 at"));
       assertThat(strange.alive()).isTrue();
       assertThat(strange.status().orElseThrow().path("quorum").asBoolean()).isFalse();
     }
@@ -129,7 +125,7 @@ class TlsTest {
       assertThat(member.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
       assertThat(member.output())
           .contains("ssyncd.cluster.tls.certificate " + tlsDir().resolve("lb2.crt"))
-          .contains("is the certificate of ssyncd://test/lb2, this node is ssyncd://test/lb1");
+          .contains("ssyncd://test/lb2, but this member is ssyncd://test/lb1");
     }
   }
 
@@ -137,13 +133,13 @@ class TlsTest {
   void tlsInitOverwritesNothingAndSaysWhatGoesWhere() throws IOException {
     Command.Result made = tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(made.ok().out())
-        .contains("lb1.crt, lb1.key   to lb1 alone")
+        .contains("lb1.crt, lb1.key   copy to lb1 only")
         .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
     byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
 
     Command.Result again = tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(again.exit()).isEqualTo(65);
-    assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " exists already");
+    assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " already exists");
     assertThat(dir.resolve("t/ca.key")).hasBinaryContent(key);
     assertThat(tls("init", "--cluster", "prod", "--member", "l b", "--dir", dir + "/u").exit())
         .isEqualTo(64);

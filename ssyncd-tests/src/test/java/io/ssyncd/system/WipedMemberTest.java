@@ -83,7 +83,7 @@ class WipedMemberTest {
       String way = "mv " + log + " " + log + ".damaged";
       assertThat(hurt.output())
           .contains("this member has acknowledged index")
-          .contains("the disk has lost what others count on")
+          .contains("The disk has lost data")
           .contains(way);
 
       Command.run(List.of(way.split(" "))).ok();

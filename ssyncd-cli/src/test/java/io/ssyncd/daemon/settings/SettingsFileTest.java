@@ -181,7 +181,7 @@ class SettingsFileTest {
         "members { lb2 { address = \"\" } } | :7: ssyncd.cluster.members.lb2.address is empty",
         "tls { } | :7: ssyncd.cluster.tls needs certificate, key and ca",
         "tls { certificate = /x/c, key = /x/k, ca = /x/ca } | :7: ssyncd.cluster.tls.certificate"
-            + " /x/c: does not exist",
+            + " /x/c: the file does not exist",
         "tls { certficate = x } | ssyncd.cluster.tls.certficate is unknown; did you mean"
             + " certificate?",
       })
@@ -215,7 +215,7 @@ class SettingsFileTest {
         "promotion { track-file = \"\" } | :7: ssyncd.promotion.track-file is empty",
         "control { mode = \"rw\" } | :7: ssyncd.control.mode must be three octal digits",
         "http { farms { \"a/b\" {} } } | :7: ssyncd.http.farms.\"a/b\" is not a valid farm",
-        "http { farms { abcdefghijklmnopqrstuvwxyz0 {} } } | 1 to 26 bytes, not 27",
+        "http { farms { abcdefghijklmnopqrstuvwxyz0 {} } } | 1 to 26 bytes, but has 27",
         "http { farms { f1 { confg = x } } } | :7: ssyncd.http.farms.f1.confg is unknown",
         "http { adopt = always } | :7: ssyncd.http.adopt must be one of [newer, never]",
         "http { farms { f1 { poundctl { program = /x } } } } | f1.poundctl.socket is missing",
@@ -270,7 +270,7 @@ class SettingsFileTest {
             e ->
                 assertThat(e.problems())
                     .hasSize(3)
-                    .allMatch(problem -> problem.endsWith(": does not exist")));
+                    .allMatch(problem -> problem.endsWith(": the file does not exist")));
   }
 
   @Test
@@ -376,11 +376,10 @@ class SettingsFileTest {
     assertThatThrownBy(
             () -> SettingsFile.read(file(secured.replace("${ssyncd.node}.crt", "lb2.crt"))))
         .hasMessageContaining("ssyncd.cluster.tls.key ")
-        .hasMessageContaining("is not the key of the certificate");
+        .hasMessageContaining("does not match the certificate");
     assertThatThrownBy(() -> SettingsFile.read(file(secured.replace("${ssyncd.node}", "lb2"))))
         .hasMessageContaining("ssyncd.cluster.tls.certificate ")
-        .hasMessageContaining(
-            "is the certificate of ssyncd://ssyncd/lb2, this node is ssyncd://ssyncd/lb1");
+        .hasMessageContaining("ssyncd://ssyncd/lb2, but this member is ssyncd://ssyncd/lb1");
   }
 
   @Test
@@ -406,7 +405,8 @@ class SettingsFileTest {
             "tls { enabled = false }",
             "tls { key = /x/k, ca = /x/ca\n certificate = /x/${ssyncd.node}.crt }");
     assertThatThrownBy(() -> SettingsFile.read(file(secured)))
-        .hasMessageContaining(":5: ssyncd.cluster.tls.certificate /x/lb1.crt: does not exist");
+        .hasMessageContaining(
+            ":5: ssyncd.cluster.tls.certificate /x/lb1.crt: the file does not exist");
   }
 
   @Test

@@ -90,7 +90,7 @@ class FarmConfigFaultsTest {
         "Service;Session;Type IP;TTL 9;Service | 5: Service is not allowed inside the Session block"
             + " that starts on line 2",
         "Service;Session IP 300 | 2: Session takes no argument",
-        "Name a/b | 1: a farm name is a file name, without a slash or a NUL: \"a/b\"",
+        "Name a/b | 1: a farm name must be a file name, without a slash or a NUL: \"a/b\"",
         "Include x.cfg | 1: Include must be followed by a string in double quotes",
         "Include \"absent.cfg\" | 1: DIR/absent.cfg cannot be read: no such file or directory",
         "Include \".\" | 1: DIR/. is not a regular file",
@@ -132,7 +132,7 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessageStartingWith(bad + ":1: a farm name has 1 to 26 bytes, not 27");
+        .hasMessageStartingWith(bad + ":1: a farm name must have 1 to 26 bytes, but has 27");
   }
 
   @Test
