@@ -2,6 +2,11 @@
  * Certificates of members, without a word on how they are used on the wire: who a certificate
  * names, how files are read and checked, and a small authority for clusters that have none. The JDK
  * alone.
+ *
+ * <p>{@code keytool} works on a temporary PKCS#12 store whose random password is passed in the
+ * environment, never as an argument. A Java runtime without {@code keytool} can use certificates
+ * but cannot issue them. The member name is not in the common name, because that field has no room
+ * for the cluster and any CA would issue it.
  */
 @NullMarked
 package io.ssyncd.log.tls;

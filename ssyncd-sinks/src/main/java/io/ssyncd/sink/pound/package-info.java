@@ -17,6 +17,12 @@
  * <p>A rejected session is reported by a salted hash, because its key may be a password. A listing
  * from {@code poundctl} supplements the verifying dump but cannot replace it, because only a dump
  * makes Pound resume its session events.
+ *
+ * <p>A Pound that sends no session events is probed again after 5 s, with a backoff of up to a
+ * minute. Each probe leaves a session that Pound's expiry sweep removes. An interrupted write is
+ * followed by a dump, because client events may have been lost. If {@code poundctl} fails, the dump
+ * alone verifies the write. An expired session is counted but is not a refusal, so it does not
+ * cause exit code 65.
  */
 @NullMarked
 package io.ssyncd.sink.pound;
