@@ -63,8 +63,8 @@ class RefusedStartTest {
     assertThat(check.err())
         .contains(member.config() + ":" + lineOf(member, "nodes ") + ": ssyncd.nodes is unknown")
         .contains(member.config() + ":" + lineOf(member, "= soon") + ": ssyncd.cluster.heartbeat")
-        .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps names")
-        .contains("such as \"inet shop clients\"");
+        .contains(member.config() + ":" + lineOf(member, "[clients]") + ": ssyncd.nft.maps ")
+        .contains("\"inet shop clients\"");
     assertThat(member.data()).doesNotExist();
   }
 

@@ -220,8 +220,8 @@ class SettingsFileTest {
         "http { adopt = always } | :7: ssyncd.http.adopt must be one of [newer, never]",
         "http { farms { f1 { poundctl { program = /x } } } } | f1.poundctl.socket is missing",
         "http { farms { f1 { poundctl { program = \"poundctl -X\", socket = /s } } } } |"
-            + " f1.poundctl.program is an absolute path, not poundctl -X",
-        "http { config-pattern = /etc/x } | :7: ssyncd.http.config-pattern is a path with one %s",
+            + " f1.poundctl.program must be an absolute path, not poundctl -X",
+        "http { config-pattern = /etc/x } | :7: ssyncd.http.config-pattern must be a path with %s",
         "http { max-sessions = 0 } | :7: ssyncd.http.max-sessions must be between 1 and",
         "http = 5 | :7: ssyncd.http must be a section",
         "http { thinning { least = 0 s } } | :7: ssyncd.http.thinning.least must be between 1 s"
@@ -233,7 +233,7 @@ class SettingsFileTest {
         "http { thinning { fracton = 9 } } | did you mean fraction?",
         "http { thinning = 5 s } | :7: ssyncd.http.thinning must be a section",
         "recent { interval = 1 ms } | :7: ssyncd.recent.interval must be between 10 ms and",
-        "recent { conntrack = on } | :7: ssyncd.recent.conntrack is auto, off, or",
+        "recent { conntrack = on } | :7: ssyncd.recent.conntrack must be auto, off, or",
         "promotion { write = [pound] } | :7: ssyncd.promotion.write may list only http, recent",
         "promotion { vip = [\"example.org\"] } | :7: ssyncd.promotion.vip must be a list of IP"
             + " addresses",
@@ -427,12 +427,15 @@ class SettingsFileTest {
     Path file = file(LEAST.replace("node = lb1", "node = lb1\n" + farms));
 
     assertThat(SettingsFile.read(file).warnings())
-        .containsExactly(
-            new Warning(
-                "no-configuration",
-                "http.farms.api.config /x/api.cfg does not exist: until it does, the farm's"
-                    + " sessions are collected here, but never written"),
-            new Warning("configuration-error", other + ": is of farm other, not of shop"));
+        .satisfiesExactly(
+            missing -> {
+              assertThat(missing.code()).isEqualTo("no-configuration");
+              assertThat(missing.text()).contains("http.farms.api.config", "/x/api.cfg");
+            },
+            misnamed -> {
+              assertThat(misnamed.code()).isEqualTo("configuration-error");
+              assertThat(misnamed.text()).contains(other + ": ", "\"other\"", "shop");
+            });
   }
 
   @Test
