@@ -314,7 +314,7 @@ public final class NftSink implements SessionSink {
         report.mismatched(),
         report.extra());
     if (!report.complete()) {
-      log.warn(
+      log.info(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
           Redaction.quote(report.examples().stream().findFirst().orElse("")));

@@ -219,7 +219,7 @@ final class OrderedWrite {
         report.mismatched(),
         report.extra());
     if (!report.complete()) {
-      log.warn(
+      log.info(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
           Redaction.quote(report.examples().stream().findFirst().orElse("")));
