@@ -13,8 +13,10 @@ import io.ssyncd.session.Kind;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** What the log reports when a write refuses records. */
+@Isolated
 class RefusedRecordsLogTest extends PromotionFixture {
   private void writeOnB(int refusals, Reason reason) throws Exception {
     cluster.f1("b").refusals = refusals;

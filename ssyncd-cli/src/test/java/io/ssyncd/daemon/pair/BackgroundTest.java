@@ -48,7 +48,8 @@ class BackgroundTest {
         Files.getAttribute(Path.of("/proc/self"), "unix:uid").equals(0),
         "needs root to give a link away");
     Files.setAttribute(link, "unix:uid", 65534, LinkOption.NOFOLLOW_LINKS);
-    assertThatThrownBy(() -> Background.claim(link)).hasMessageContaining(link + " is a link of");
+    assertThatThrownBy(() -> Background.claim(link))
+        .hasMessageContaining(link + " is a symbolic link");
     assertThat(background().start()).isEqualTo(Exit.CANNOT_CREATE);
     assertThat(err.toString(StandardCharsets.UTF_8)).contains(link.toString(), "user nobody");
     assertThat(victim).hasContent("untouched");

@@ -11,7 +11,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
+@Isolated
 class LeaderLogTest {
   private final Set<String> silent = new HashSet<>();
   private final LeaderLog leaders = new LeaderLog("lb1", name -> !silent.contains(name));
