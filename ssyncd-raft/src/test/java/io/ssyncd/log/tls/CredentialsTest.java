@@ -57,10 +57,10 @@ class CredentialsTest {
     Files.delete(files.key());
     refused(files, LB1, Part.KEY, files.key() + ": the file does not exist");
     Files.delete(files.ca());
-    refused(files, LB1, Part.CA, files.ca() + ": does not exist");
+    refused(files, LB1, Part.CA, files.ca() + ": the file does not exist");
     Files.delete(files.certificate());
     Files.createDirectory(files.certificate());
-    refused(files, LB1, Part.CERTIFICATE, files.certificate() + ": is a directory");
+    refused(files, LB1, Part.CERTIFICATE, files.certificate() + ": the path is a directory");
   }
 
   @Test
