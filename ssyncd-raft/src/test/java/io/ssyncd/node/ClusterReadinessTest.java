@@ -137,7 +137,10 @@ class ClusterReadinessTest {
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
 
-    awaitOnAll("b", "recent", Readiness.unavailable("it lacks a rule, which a has")::equals);
+    awaitOnAll(
+        "b",
+        "recent",
+        Readiness.unavailable("a rule exists on a but is missing on this member")::equals);
     assertThat(seenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
 
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", false);
