@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.Exit;
 import java.time.Duration;
 import java.time.Instant;
@@ -61,9 +62,10 @@ final class StatusCommand implements Callable<Integer> {
    */
   static Answer ask(Main tool) throws ControlException {
     StartingDaemon starting = new StartingDaemon(TO_HEAR);
-    Answer answer = tool.ask(Main.request("status"));
+    ObjectNode request = Main.request("status").put("details", !tool.json());
+    Answer answer = tool.ask(request);
     while (lacksQuorum(answer) && starting.awaited()) {
-      answer = tool.ask(Main.request("status"));
+      answer = tool.ask(request);
     }
     return answer;
   }

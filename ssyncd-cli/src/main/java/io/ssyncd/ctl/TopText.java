@@ -143,7 +143,8 @@ final class TopText {
 
   /** An nftables map holds packet marks where a farm has backend addresses. */
   private static String targetHeading(JsonNode backends) {
-    int marks = backends.findValues("data").size();
+    long marks =
+        backends.findValuesAsText("data").stream().filter(data -> data.startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 

@@ -160,6 +160,7 @@ class ToolTest {
         .startsWith("HEALTHY: ")
         .contains("Leader   " + leader.name())
         .contains("1 more member may fail")
+        .containsPattern(leader.name() + " +leader +ready +\\d+ s ago")
         .doesNotContain("INGESTING", "epoch")
         .contains("http f1");
     assertThat(follower.ctl("status", "--verbose").ok().out()).contains("INGESTING", "epoch");

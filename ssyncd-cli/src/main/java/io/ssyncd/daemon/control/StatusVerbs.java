@@ -37,6 +37,10 @@ final class StatusVerbs {
     document.put("cluster", node.cluster());
     document.set("materialise", FollowedJson.of(node.followed()));
     document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    if (request.path("details").asBoolean()) {
+      // Only the text of status asks for these, so they are not part of the JSON contract.
+      Overview.addDetails(document, node.memberDetails());
+    }
     more.forEach((field, part) -> document.set(field, part.get()));
     reply.result(StatusJson.exit(status), document);
   }

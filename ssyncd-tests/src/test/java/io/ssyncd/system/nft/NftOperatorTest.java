@@ -101,7 +101,7 @@ class NftOperatorTest {
     assertThat(follower.ctl("find", "10.9.1.1").ok().out())
         .contains("nft " + MAP + ", key 10.9.1.1\n  -> 0x200, ")
         .contains("nft " + SET + ", key 10.9.1.1\n")
-        .contains("  put there at index ");
+        .contains("  assigned at log index ");
     assertThat(follower.ctl("history", "10.9.1.2").ok().out()).contains("  put     -> 0x201, ");
     assertThat(follower.ctl("diff", leader.name(), follower.name()).ok().out()).contains(MAP);
     assertThat(follower.ctl("top", "--once").ok().out())
@@ -178,7 +178,7 @@ class NftOperatorTest {
     assertThat(holds(leader, "10.9.1.2")).isTrue();
 
     assertThat(leader.ctl("clear", "nft", MAP, "--yes").ok().err())
-        .contains("map " + MAP + ": 1 elements went out of this host's kernel");
+        .contains("map " + MAP + ": 1 elements removed");
     cluster.awaitThat(
         "all maps are empty",
         () -> cluster.members().stream().noneMatch(m -> holds(m, "10.9.1.2")));
