@@ -53,7 +53,7 @@ public final class Example {
 
       servers.remove(first);
       first.close();
-      System.out.println(first.name() + " is gone");
+      System.out.println(first.name() + " has stopped.");
 
       Server next = leaderOf(servers);
       next.carts().change("alice", next.carts().items("alice") + " and a chair");
@@ -67,7 +67,7 @@ public final class Example {
   private static Server leaderOf(List<Server> servers) throws InterruptedException {
     await("a leader", () -> servers.stream().anyMatch(Server::serves));
     Server leader = servers.stream().filter(Server::serves).findFirst().orElseThrow();
-    System.out.println(leader.name() + " leads, and collects what its customers do");
+    System.out.println(leader.name() + " is the leader and replicates cart changes.");
     return leader;
   }
 
@@ -75,9 +75,9 @@ public final class Example {
       throws InterruptedException {
     for (Server server : servers) {
       await(
-          customer + "'s cart at " + server.name(),
+          customer + "'s cart on " + server.name(),
           () -> server.carts().items(customer).equals(items));
-      System.out.println(server.name() + ": " + customer + " has " + items);
+      System.out.println(server.name() + ": the cart of " + customer + " contains " + items + ".");
     }
   }
 
@@ -85,7 +85,7 @@ public final class Example {
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (!holds.getAsBoolean()) {
       if (System.nanoTime() - end > 0) {
-        throw new IllegalStateException("waited in vain for " + what);
+        throw new IllegalStateException("Timed out waiting for " + what);
       }
       Thread.sleep(20);
     }

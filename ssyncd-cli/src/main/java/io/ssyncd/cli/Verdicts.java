@@ -79,7 +79,7 @@ public final class Verdicts {
     }
     return behind.isEmpty()
         ? "NOT IN SYNC"
-        : "the latest changes have not yet reached " + names(behind);
+        : "replicating; the newest changes are on their way to " + names(behind);
   }
 
   /** How many more members may fail. */

@@ -11,7 +11,7 @@ import picocli.CommandLine.ParentCommand;
 /** {@code data pull}. */
 @Command(
     name = "pull",
-    description = "Updates this member's replica to the newest generation, and waits.",
+    description = "Updates this member's replica and waits until it is current.",
     footer = {
       "",
       "Examples:",

@@ -179,7 +179,7 @@ final class FeedsText {
                     + ": "
                     + source.path("notAdopted").asLong()
                     + " sessions that were on this host before it became leader are not replicated"
-                    + " until their clients return."));
+                    + " until their clients send another request."));
       }
     }
   }

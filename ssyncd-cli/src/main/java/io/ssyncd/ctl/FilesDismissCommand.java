@@ -13,7 +13,8 @@ import picocli.CommandLine.ParentCommand;
     name = "dismiss",
     description = {
       "Clears the files-displaced warning of a file set on all members.",
-      "The conflict copies stay in .ssyncd/aside until the file set's keep limit prunes them."
+      "The dismissed conflict copies stay in .ssyncd/aside. ssyncd deletes the oldest ones"
+          + " according to the file set's keep setting."
     },
     footer = {
       "",

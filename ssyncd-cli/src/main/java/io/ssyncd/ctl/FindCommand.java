@@ -22,14 +22,14 @@ import picocli.CommandLine.ParentCommand;
       "",
       "KEY is a session key, or the hidden-... name that show prints for a secret key.",
       "Write non-printable bytes as \\xNN. Secret keys are never printed. Only root and",
-      "the group in control.secrets can search by a secret key.",
+      "the group in control.secrets can search by a secret session key.",
       "",
       "Examples:",
       "  ssyncdctl find 10.0.0.7             find a client by its address",
       "  ssyncdctl find --kind http abc123   find a session by its key",
       "",
       "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
-      "but you may not search secret keys."
+      "but secret session keys were not searched because you lack permission."
     })
 final class FindCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;

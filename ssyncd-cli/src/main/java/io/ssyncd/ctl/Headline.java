@@ -39,7 +39,7 @@ final class Headline {
 
   private static String noQuorum(JsonNode status) {
     if (status.path("members").isEmpty()) {
-      return "This member takes no part in its cluster. The warnings below give the reason.";
+      return "This member is not participating in its cluster. The warnings below give the reason.";
     }
     return "This member replicates no changes. "
         + (Verdicts.enoughVotersAreReachable(status)

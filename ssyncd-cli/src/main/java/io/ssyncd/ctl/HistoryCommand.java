@@ -27,7 +27,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl history --limit 5 --scope shop abc123",
       "",
       "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
-      "but you may not search secret keys."
+      "but secret session keys were not searched because you lack permission."
     })
 final class HistoryCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;

@@ -39,10 +39,11 @@ final class OldPrinter implements ItemPrinter {
     if (listing.hidden() > 0) {
       tool.err()
           .println(
-              "ssyncdctl: not shown: "
+              "ssyncdctl: "
                   + listing.hidden()
-                  + " keys of BASIC services, or of services that this host's pound.cfg does not"
-                  + " name; root, and who may see them, can add --reveal");
+                  + " session keys are hidden, because their services use BASIC authentication or"
+                  + " are missing from this host's pound.cfg. Root and the group in control.secrets"
+                  + " can show them with --reveal.");
     }
   }
 }

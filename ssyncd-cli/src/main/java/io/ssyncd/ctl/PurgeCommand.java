@@ -23,8 +23,9 @@ import picocli.CommandLine.Spec;
       "Erases selected records from the memory and disks of all members.",
       "The records are also removed from kernel tables and maps. Every member then compacts its"
           + " Raft log and snapshots until no file contains them, which takes a few seconds.",
-      "Pound cannot delete a session. Its copy stays until it expires, and is replicated again if"
-          + " the client returns. Files made by snapshot save are not changed."
+      "Pound cannot delete a session. A purged session stays in Pound until it expires, and is"
+          + " replicated again if its client sends another request. Files that ssyncdctl snapshot"
+          + " save created are not changed."
     },
     footer = {
       "",

@@ -34,7 +34,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl show http --reveal           include secret session keys",
       "  ssyncdctl show mode                    print master or backup",
       "",
-      "Exit codes: 0 success, even if there are no records; 77 you may not use",
+      "Exit codes: 0 success, even if there are no records; 77 no permission to use",
       "--reveal."
     })
 final class ShowCommand implements Callable<Integer> {

@@ -222,7 +222,7 @@ public final class Main implements Callable<Integer> {
       say((note ? "note: " : "warning: ") + each.text());
       fine &= note;
     }
-    String verdict = fine ? " is fine" : " can start; mind the warnings";
+    String verdict = fine ? " is fine" : " can start, but has warnings";
     System.out.println(file + ": " + settings.node().name() + verdict);
     System.out.println(Foreign.shown(setup.summary()));
   }

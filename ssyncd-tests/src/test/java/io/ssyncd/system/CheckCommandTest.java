@@ -101,7 +101,7 @@ class CheckCommandTest {
     assertThat(fixed.err().lines()).singleElement().asString().contains("plain text");
     assertThat(fixed.out().lines())
         .containsExactly(
-            config + ": lb1 can start; mind the warnings",
+            config + ": lb1 can start, but has warnings",
             "lb1 will replicate nftables maps (inet shop clients4, inet shop clients6)."
                 + " It listens on 10.0.0.1:7777 (lb1).");
   }

@@ -78,7 +78,7 @@ class FullDiskTest {
     Command.Result status = member.ctl("status");
     assertThat(status.exit()).isEqualTo(NO_QUORUM);
     assertThat(status.out().replaceAll("\\s+", " "))
-        .contains("takes no part in its cluster")
+        .contains("is not participating in its cluster")
         .contains("the disk of " + data)
         .contains("(cluster.min-free) is " + BOUND_MIB + " MiB")
         .contains("rejoins automatically");

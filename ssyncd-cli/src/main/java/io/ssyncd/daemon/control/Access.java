@@ -60,8 +60,8 @@ public record Access(String user, Role role) {
       return user.equals(known);
     } catch (IOException e) {
       log.warn(
-          "Cannot look up user {}, who therefore gets only the permissions of the control socket:"
-              + " {}",
+          "Cannot check whether user {} is root or the daemon's user, so ssyncd treats that user as"
+              + " unprivileged: {}",
           Shown.text(name),
           ErrorText.of(e));
       return false;

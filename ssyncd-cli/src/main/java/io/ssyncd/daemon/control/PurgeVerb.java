@@ -40,9 +40,9 @@ final class PurgeVerb implements Verb {
     if (report.purged().isEmpty() && Needle.isName(key)) {
       reply.error(
           Exit.NOT_FOUND,
-          "no session has the masked key "
+          "no session has the name "
               + key
-              + "; masked keys change when the daemon restarts, so get the current one from"
+              + "; hidden-... names change when the daemon restarts, so get the current name from"
               + " ssyncdctl show");
       return;
     }

@@ -44,8 +44,8 @@ final class ReadinessMetrics {
         subjects.stream());
     all.gauge(
         "ssyncd_subject_backlog_records",
-        "Records that the member would still have to write at a failover; 0 if that would take less"
-            + " than a second.",
+        "Number of records that the member would have to write to Pound or the kernel at a"
+            + " failover. A backlog that takes less than a second to write is reported as 0.",
         backlogs.stream());
     all.gauge(
         "ssyncd_subject_backlog_seconds",

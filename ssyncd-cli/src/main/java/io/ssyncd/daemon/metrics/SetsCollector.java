@@ -52,8 +52,8 @@ public final class SetsCollector implements MultiCollector {
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .gauge(
             "ssyncd_files_withheld",
-            "Files and directories on this member that are withheld from the versions it"
-                + " publishes.",
+            "Files and directories that this member leaves out when it publishes a version of the"
+                + " file set.",
             sets.withheld().entrySet().stream()
                 .map(set -> new Point(set.getValue().size(), Labels.of("set", set.getKey()))))
         .counter(

@@ -182,8 +182,8 @@ final class StatusCollector implements MultiCollector {
   private static void adopted(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
-        "Local records that existed before this member became leader and are not replicated,"
-            + " because of the adopt setting.",
+        "Local records that are not replicated, because they existed before this member became"
+            + " leader and the adopt setting excludes such records.",
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 

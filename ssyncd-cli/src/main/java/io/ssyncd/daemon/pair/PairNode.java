@@ -182,9 +182,9 @@ record PairNode(
     if (master.isPresent() && resolve(own.host()).isAnyLocalAddress()) {
       throw new StartRefused(
           Exit.CONFIGURATION,
-          "The master cannot connect to --bind "
+          "The master cannot connect to this backup at the wildcard address "
               + own.host()
-              + ". Specify one of this host's IP addresses.");
+              + ". Set --bind to one of this host's IP addresses.");
     }
   }
 
@@ -285,7 +285,7 @@ record PairNode(
                   + own.port()
                   + " is open on all addresses of this host, because neither -a nor --bind was"
                   + " given. After the first backup joins, the next start listens only on the"
-                  + " address that faces that backup."));
+                  + " local address that has a route to that backup."));
     }
     return all;
   }

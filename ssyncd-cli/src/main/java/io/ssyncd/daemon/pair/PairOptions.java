@@ -28,8 +28,8 @@ public final class PairOptions {
   @Option(
       names = {"-M", "--master"},
       description =
-          "Run as the master. If the data directory belongs to an existing pair, continue alone"
-              + " with its data.")
+          "Run as the master. If the data directory belongs to an existing pair, the master keeps"
+              + " the data and continues without the other member.")
   private boolean master;
 
   @Option(
@@ -42,7 +42,7 @@ public final class PairOptions {
       paramLabel = "IP",
       description =
           "With -B, the master's address. With -M, the backup's address; the master then listens"
-              + " only on the local address that faces the backup.")
+              + " only on the local address that has a route to the backup.")
   private @Nullable String address;
 
   @Option(
@@ -55,7 +55,8 @@ public final class PairOptions {
       names = "--bind",
       paramLabel = "IP[:PORT]",
       description =
-          "The local address to listen on (default: the address that faces the other member).")
+          "The local address to listen on (default: the address that has a route to the other"
+              + " member).")
   private @Nullable String bind;
 
   @Option(

@@ -86,7 +86,7 @@ final class SetPlaces {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
         ? Optional.of(
             "is not a directory; to replicate one file, set path to its directory and list the file"
-                + " in the key only")
+                + " in the setting named only")
         : take("the path of file set " + name, path, programs);
   }
 

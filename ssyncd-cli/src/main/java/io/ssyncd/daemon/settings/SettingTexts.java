@@ -105,14 +105,14 @@ final class SettingTexts {
             + " cluster.election-timeout.");
     add(
         "cluster.durability",
-        "When a member acknowledges a log entry. fsync waits until the entry is on disk. os does"
-            + " not wait, which is faster, but a power failure or kernel crash can lose the latest"
-            + " entries.");
+        "Controls when a member acknowledges a log entry. With fsync, the member waits until the"
+            + " entry is on disk. With os, it does not wait. This is faster, but a power failure or"
+            + " kernel crash can lose the latest entries.");
     add(
         "cluster.min-free",
         "The minimum free space on the file system of data-dir. Below it, the member gives up"
-            + " leadership and leaves the cluster until space is freed. Below twice this value,"
-            + " ssyncdctl status shows a warning.");
+            + " leadership and leaves the cluster until space is freed. If less than twice this"
+            + " amount is free, ssyncdctl status shows a warning.");
     add(
         "cluster.allow",
         "CIDR ranges, such as 10.0.0.0/24, that may connect to the Raft port in addition to the"
@@ -155,7 +155,7 @@ final class SettingTexts {
     add(
         "promotion.write",
         "The record kinds that a new leader writes to Pound or the kernel before it starts to"
-            + " ingest changes, in this order.");
+            + " ingest changes. The leader writes them in the listed order.");
     add(
         "promotion.vip",
         "The VIPs that receive client traffic. If this is set, the leader ingests changes only"
@@ -171,14 +171,18 @@ final class SettingTexts {
             + " written.");
     add(
         "promotion.gate",
-        "What a member that is not ready writes to the track file. priority writes 0, so the member"
-            + " can still get the VIP if no other member is better. strict writes -254, which puts"
-            + " keepalived into the FAULT state and keeps the VIP away.");
+        "Selects the track file value of a member that is not ready. With priority, the value is 0,"
+            + " so the member can still get the VIP if no other member has a higher VRRP priority."
+            + " With strict, the value is -254, which puts keepalived into the FAULT state and"
+            + " keeps the VIP away.");
     add(
         "promotion.notify-fifo",
         "The FIFO to which keepalived writes the state changes of its VRRP instances. ssyncd reads"
             + " it to learn whether this host holds the VIP.");
-    add("promotion.instances", "The VRRP instances in promotion.notify-fifo that ssyncd follows.");
+    add(
+        "promotion.instances",
+        "The VRRP instances whose state changes ssyncd reads from promotion.notify-fifo. Other"
+            + " instances are ignored.");
     add(
         "promotion.follow-vip",
         "Whether a member requests leadership when it gets the VIP. The default is true if"
@@ -211,13 +215,14 @@ final class SettingTexts {
             + " on the VIP holder last.");
     add(
         "files.sets.NAME.collect",
-        "How local edits are published. auto publishes them automatically. by-hand only reports"
-            + " them, until you run ssyncdctl files write.");
+        "How local edits are published. With auto, ssyncd publishes them automatically. With"
+            + " by-hand, ssyncd reports the edits, and you publish them with ssyncdctl files"
+            + " write.");
     add(
         "files.sets.NAME.only",
-        "Patterns for the names directly inside the file set's path that are replicated; * and ?"
-            + " are wildcards. If this is set, ssyncd neither replicates nor changes anything else"
-            + " in the directory.");
+        "Limits replication to the files and directories that match these patterns. The patterns"
+            + " apply to names directly inside the file set's path; * and ? are wildcards. If this"
+            + " is set, ssyncd neither replicates nor changes anything else in the directory.");
     add(
         "files.sets.NAME.exclude",
         "Patterns for names or relative paths that are not replicated; * and ? are wildcards."
@@ -240,7 +245,7 @@ final class SettingTexts {
     for (String each : periods) {
       add(
           "data.keep." + each,
-          "The number of " + each + " for which one generation each, the newest, is kept.");
+          "ssyncd keeps the newest generation from each of this many " + each + ".");
     }
     add(
         "data.away",
@@ -267,7 +272,8 @@ final class SettingTexts {
     add(
         "data.sets.NAME.unreplicated",
         "Mount points and nested subvolumes, relative to the dataset, that are intentionally not"
-            + " replicated. Any that is not listed raises the warning data-nested.");
+            + " replicated. An unlisted mount point or nested subvolume raises the warning"
+            + " data-nested.");
   }
 
   private static void rest() {

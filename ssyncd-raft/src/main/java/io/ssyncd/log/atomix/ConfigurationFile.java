@@ -102,9 +102,10 @@ final class ConfigurationFile {
       return copy.read();
     } catch (UncheckedIOException e) {
       log.warn(
-          "Using the membership file {} without its backup copy, which is unreadable: {}.",
+          "The membership file {} cannot be checked against its backup copy, because the copy is"
+              + " unreadable: {}",
           file,
-          e.getMessage());
+          String.valueOf(e.getCause()));
       return null;
     }
   }

@@ -111,8 +111,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   private static <T> CompletableFuture<T> barred() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
-            "the Raft request was not sent because this member is not the leader or may not become"
-                + " leader"));
+            "the Raft request was not sent because this member is not the leader or is not eligible"
+                + " to become leader"));
   }
 
   private Standing standing() {

@@ -286,8 +286,9 @@ final class Member {
               String.join(" and ", blocked)
                   + " cannot connect to this host on port "
                   + config.self().port()
-                  + ", although this host can connect there. Replication or the next election can"
-                  + " fail. Allow that TCP port in the firewalls of this host and of the sender."));
+                  + ", although connections in the opposite direction work. Replication or the next"
+                  + " election can fail. Allow that TCP port in the firewalls of this host and of"
+                  + " the sender."));
     }
     return all;
   }

@@ -148,8 +148,8 @@ final class SessionLine {
               late ->
                   timeOut(
                       late,
-                      "the request timed out behind earlier requests that no quorum has"
-                          + " confirmed"));
+                      "the request timed out in the queue, because a quorum has not confirmed the"
+                          + " earlier requests"));
       Operation operation = current;
       if (operation != null && operation.overdue(now)) {
         counters.timedOut.increment();
@@ -276,7 +276,10 @@ final class SessionLine {
   }
 
   private void onGone(Step step, Answer.Gone gone) {
-    log.debug("The Raft client request {} found its session closed: {}", step, gone.why());
+    log.debug(
+        "The Raft client request {} failed because its client session was closed: {}",
+        step,
+        gone.why());
     if (step == Step.CLOSE) {
       doomed = 0;
       return;

@@ -98,8 +98,8 @@ final class SnapshotCheck {
             "The snapshot " + file.getKey() + " is damaged and cannot be renamed: " + e, e);
       }
       log.warn(
-          "The snapshot {} is damaged: {}. No data is lost, because the Raft log still covers it."
-              + " The file was renamed to {}.",
+          "The snapshot {} is damaged: {}. No data is lost, because the Raft log still holds the"
+              + " entries that the snapshot covered. The file was renamed to {}.",
           file.getKey(),
           file.getValue(),
           aside);

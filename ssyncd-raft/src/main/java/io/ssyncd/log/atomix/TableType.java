@@ -60,14 +60,14 @@ final class TableType implements PrimitiveType, PrimitiveTypeRegistry {
   @Override
   public PrimitiveConfig newConfig() {
     throw new UnsupportedOperationException(
-        "Atomix cannot create a client for ssyncd's replicated state");
+        "ssyncd does not support Atomix's client API, so this call is a bug");
   }
 
   @Override
   public PrimitiveBuilder newBuilder(
       String name, PrimitiveConfig config, PrimitiveManagementService service) {
     throw new UnsupportedOperationException(
-        "Atomix cannot create a client for ssyncd's replicated state");
+        "ssyncd does not support Atomix's client API, so this call is a bug");
   }
 
   @Override

@@ -77,21 +77,22 @@ public final class Commands {
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= Feeds.MAX_FEEDS) {
       throw new IllegalArgumentException(
-          "Cannot start "
+          "Cannot start replicating "
               + start.feed()
               + ": the limit of "
               + Feeds.MAX_FEEDS
-              + " started farms and record kinds is reached.");
+              + " replicated farms and record kinds is reached.");
     }
     if (operation instanceof Entry.Operation.StopFeed stop
         && !table.stoppedFeeds().contains(stop.feed())
         && table.stoppedFeeds().size() >= MAX_STOPPED) {
       throw new IllegalArgumentException(
-          "Cannot stop "
+          "Cannot stop replicating "
               + stop.feed()
               + ": the limit of "
               + MAX_STOPPED
-              + " stopped farms and record kinds is reached. Start one of them first.");
+              + " farms and record kinds with stopped replication is reached. Resume one of them"
+              + " with ssyncdctl start, then retry.");
     }
   }
 }

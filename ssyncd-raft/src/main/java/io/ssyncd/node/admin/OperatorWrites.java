@@ -197,7 +197,7 @@ public final class OperatorWrites {
       proposer.catchUp();
       return true;
     } catch (LogUnavailableException e) {
-      draft.error(e.getMessage() + " (use --last-known to write from the local replica)");
+      draft.error(e.getMessage() + " Use --last-known to write from the local replica.");
       return false;
     }
   }

@@ -126,7 +126,8 @@ public final class Proposer implements AutoCloseable {
     } catch (ExecutionException | CancellationException e) {
       throw new LogUnavailableException(
           "This member could not confirm that its replica is up to date: "
-              + Cause.text(Cause.of(e)),
+              + Cause.text(Cause.of(e))
+              + ".",
           e);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(

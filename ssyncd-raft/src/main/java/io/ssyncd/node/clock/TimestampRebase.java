@@ -79,8 +79,8 @@ public final class TimestampRebase {
               .flatMap(scope -> table.records(scope).stream())
               .toList();
       log.info(
-          "Replicating {} kernel records again, with timestamps moved back by {} ms to match this"
-              + " host's clock.",
+          "The timestamps of {} kernel records are {} ms ahead of this host's clock. Correcting the"
+              + " timestamps and replicating the records again.",
           records.size(),
           ahead);
       tell(records, 0, ahead, done);

@@ -175,7 +175,9 @@ public final class LocalFeed {
               if (reports == null) {
                 ended(write, order, whom, Cause.of(error));
               } else if (write.isCalledOff()) {
-                log.info("{}: A cancelled write completed before it could be stopped.", feed);
+                log.info(
+                    "{}: A write to Pound or the kernel was cancelled too late and has completed.",
+                    feed);
               } else if (!order.dryRun()) {
                 boolean whole = order.scopes().isEmpty() || feed.kind().isProxy();
                 health.written(write, reports, whole);

@@ -111,7 +111,7 @@ public final class UnwrittenRecords {
     }
     return written.contains(feed.kind())
         ? "which is not configured on this host"
-        : "which promotion.write excludes";
+        : "which the promotion.write setting excludes";
   }
 
   /**

@@ -84,7 +84,8 @@ public final class LeadershipReturn {
                   (done, error) -> {
                     if (error != null) {
                       log.warn(
-                          "The handover to {} failed, so the VIP moves to this member: {}",
+                          "The handover to the VIP holder {} failed, so this member stays leader"
+                              + " and will take the VIP: {}",
                           holder,
                           error.toString());
                     }

@@ -260,7 +260,7 @@ public final class QuorumLossRecovery {
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
     } else if (backFor >= GIVE_UP.toNanos()) {
-      settled("the attempts timed out");
+      settled("it did not become leader before the timeout");
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");

@@ -66,8 +66,9 @@ final class FeedQueue implements Standby.Queue {
   private void warnUnless(boolean queued) {
     if (!queued && overflowing.compareAndSet(false, true)) {
       log.warn(
-          "{}: The queue of sessions to forward to the leader is full. Further new sessions are not"
-              + " replicated until this member becomes leader or their clients return.",
+          "{}: The queue of sessions to forward to the leader is full. Each further session is"
+              + " replicated only when its client sends another request or this member becomes"
+              + " leader.",
           local.feed());
     }
   }

@@ -137,7 +137,7 @@ public final class TrackFile {
               + " cannot be written, so keepalived "
               + (gone
                   ? "does not see this member's readiness"
-                  : "still sees a value that is too high")
+                  : "still sees an old value that overstates this member's readiness")
               + ". Cause: "
               + e;
       if (warning == null) {

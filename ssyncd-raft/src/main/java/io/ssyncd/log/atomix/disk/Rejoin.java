@@ -13,10 +13,10 @@ public final class Rejoin {
    */
   public static String text(Path directory) {
     return String.format(
-        "To rejoin with an empty log, stop this daemon and check with `ssyncdctl status` on another"
-            + " member that the others have a leader and are in sync. Then run `mv %s %s.damaged`"
-            + " and start this daemon, which copies the log from the leader. Never do this on two"
-            + " members at once.",
+        "To rejoin with an empty log, first stop this daemon. Run `ssyncdctl status` on another"
+            + " member to check that the other members have a leader and are in sync. Then run `mv"
+            + " %s %s.damaged` on this host and start this daemon, which copies the log from the"
+            + " leader. Never do this on two members at once.",
         directory, directory);
   }
 }
