@@ -32,7 +32,8 @@ public record Dataset(
 
   public Dataset {
     if (!NAME.matcher(name).matches()) {
-      throw new IllegalArgumentException("a set's name has up to 48 letters, digits, _ and -");
+      throw new IllegalArgumentException(
+          "a dataset name must consist of 1 to 48 letters, digits, _ or -");
     }
     unreplicated = List.copyOf(unreplicated);
   }

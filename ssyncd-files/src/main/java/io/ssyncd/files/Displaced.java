@@ -24,14 +24,14 @@ public record Displaced(
   /** Why a switch replaces local content. The names are stored on disk. */
   public enum Cause {
     CONFLICT("version %d changed the same path"),
-    ROLLED_BACK("the version that contained it was rolled back to version %d"),
-    FIRST_VERSION("it was there before this member received its first version, %d"),
+    ROLLED_BACK("the file set was rolled back to version %d"),
+    FIRST_VERSION("the file existed before this member received its first version (%d)"),
     EMPTIED("most files were missing, so the directory was refilled with version %d"),
     REPLACED("files restore or files write --from replaced it with version %d"),
     LAST_KNOWN("files restore --last-known replaced it with version %d"),
     CHECK_FAILED("the local edits did not pass the check together with version %d"),
     RELOAD_FAILED("the service could not reload version %d together with the local edits"),
-    INTERRUPTED("it was found when an interrupted switch to version %d was completed"),
+    INTERRUPTED("it was found while resuming the interrupted installation of version %d"),
     EDITED_HERE("version %d made that change while this member had a conflicting edit"),
     BEING_WRITTEN("it was being written when version %d replaced it");
 

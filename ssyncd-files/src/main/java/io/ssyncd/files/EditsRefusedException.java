@@ -9,7 +9,7 @@ public final class EditsRefusedException extends IOException {
   private final boolean busy;
 
   public EditsRefusedException(RefusedException cause) {
-    super("it was edited again here, and the edits are refused: " + cause.getMessage(), cause);
+    super("the unpublished edits on this member block the reload: " + cause.getMessage(), cause);
     this.busy = cause.reason() == RefusedException.Reason.BUSY;
   }
 

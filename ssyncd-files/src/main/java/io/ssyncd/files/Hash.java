@@ -15,7 +15,8 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
 
   public Hash {
     if (bytes.length() != LENGTH) {
-      throw new IllegalArgumentException("a hash of " + bytes.length() + " bytes");
+      throw new IllegalArgumentException(
+          "a SHA-256 hash must have " + LENGTH + " bytes, not " + bytes.length());
     }
   }
 

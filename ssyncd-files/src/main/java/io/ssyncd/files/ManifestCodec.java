@@ -85,11 +85,16 @@ public final class ManifestCodec {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes));
     int version = in.readUnsignedByte();
     if (version != VERSION) {
-      throw new IOException("a manifest of version " + version + "; this release reads " + VERSION);
+      throw new IOException(
+          "the file list has format "
+              + version
+              + ", but this release reads only format "
+              + VERSION);
     }
     int count = in.readInt();
     if (count < 0 || count > MAX_ENTRIES) {
-      throw new IOException("a manifest of " + count + " entries; the most are " + MAX_ENTRIES);
+      throw new IOException(
+          "the file list has " + count + " entries, but the limit is " + MAX_ENTRIES);
     }
     List<TreeEntry> entries = new ArrayList<>();
     Map<String, String> names = new HashMap<>(); // ten thousand files belong to a few
@@ -97,12 +102,13 @@ public final class ManifestCodec {
       entries.add(entry(in, names));
     }
     if (in.available() > 0) {
-      throw new IOException("a manifest with " + in.available() + " bytes too many");
+      throw new IOException(
+          "the file list is corrupt: it has " + in.available() + " trailing bytes");
     }
     try {
       TreeRules.check(entries);
     } catch (RefusedException e) {
-      throw new IOException("a manifest that no member makes: " + e.getMessage(), e);
+      throw new IOException("the file list is invalid: " + e.getMessage(), e);
     }
     return new Manifest(entries);
   }
@@ -110,7 +116,7 @@ public final class ManifestCodec {
   private static TreeEntry entry(DataInputStream in, Map<String, String> names) throws IOException {
     int code = in.readUnsignedByte();
     if (code < 1 || code > TreeEntry.Type.values().length) {
-      throw new IOException("a manifest with an entry of type " + code);
+      throw new IOException("the file list has an entry of unknown type " + code);
     }
     TreeEntry.Type type = TreeEntry.Type.values()[code - 1];
     String path = in.readUTF();

@@ -80,7 +80,7 @@ final class NativeSha256 extends MessageDigest {
 
   private static void done(int result) {
     if (result != 1) {
-      throw new IllegalStateException("OpenSSL computes no SHA-256");
+      throw new IllegalStateException("OpenSSL failed to compute a SHA-256 hash");
     }
   }
 }

@@ -29,7 +29,7 @@ public final class TreeRules {
 
   private static final long MIB = 1024 * 1024;
   private static final String USE_A_DATASET =
-      "Exclude what need not be replicated, or use a dataset (docs/guides/datasets.md)";
+      "Exclude files that need no replication, or use a dataset (docs/guides/datasets.md)";
 
   private static final int MOST_NAME_BYTES = 255;
   private static final int PERMISSIONS = 0777;
@@ -49,8 +49,8 @@ public final class TreeRules {
     for (TreeEntry entry : entries) {
       String path = entry.path();
       checkPath(path);
-      unless(Manifest.order(before, path) < 0, path, "is out of its order");
-      unless(directories.contains(parent(path)), path, "is in no directory");
+      unless(Manifest.order(before, path) < 0, path, "is out of order in the file list");
+      unless(directories.contains(parent(path)), path, "has no parent directory in the file list");
       before = path;
       checkEntry(entry);
       if (entry.type() == Type.DIRECTORY) {
@@ -84,7 +84,7 @@ public final class TreeRules {
   private static RefusedException tooLarge(String limit, String path) {
     return new RefusedException(
         Reason.BOUND,
-        "the set exceeds its limit of "
+        "the file set exceeds its limit of "
             + limit
             + ". "
             + USE_A_DATASET
@@ -96,33 +96,54 @@ public final class TreeRules {
   public static void checkPath(String path) throws RefusedException {
     if (isLonger(path, MOST_PATH_BYTES)) {
       throw new RefusedException(
-          Reason.BOUND, path.substring(0, 60) + "... has more than " + MOST_PATH_BYTES + " bytes");
+          Reason.BOUND,
+          path.substring(0, 60)
+              + "... exceeds the path length limit of "
+              + MOST_PATH_BYTES
+              + " bytes");
     }
-    unless(isText(path), path, "has a control character, or no name at all");
+    unless(isText(path), path, "is empty or contains a control character");
     String[] parts = path.split("/", -1);
     if (parts.length > MOST_LEVELS) {
       throw new RefusedException(
-          Reason.BOUND, path + " is more than " + MOST_LEVELS + " levels deep");
+          Reason.BOUND, path + " exceeds the limit of " + MOST_LEVELS + " directory levels");
     }
     for (String part : parts) {
-      unless(!part.isEmpty() && !part.equals(".") && !part.equals(".."), path, "is no plain path");
-      unless(!part.equals(OWN), path, "is ssyncd's own");
+      unless(
+          !part.isEmpty() && !part.equals(".") && !part.equals(".."),
+          path,
+          "must be a relative path without empty, . or .. components");
+      unless(!part.equals(OWN), path, "uses a name that is reserved for ssyncd");
     }
   }
 
   private static void checkEntry(TreeEntry entry) throws RefusedException {
     String path = entry.path();
     boolean file = entry.type() == Type.FILE;
-    unless((entry.mode() & ~PERMISSIONS) == 0, path, "has a mode that is more than permissions");
-    unless(isName(entry.owner()) && isName(entry.group()), path, "has an owner without a name");
-    unless(file == (entry.hash() != null), path, "has contents and is no file, or has none");
-    unless(file ? entry.size() >= 0 : entry.size() == 0, path, "has an impossible size");
+    unless(
+        (entry.mode() & ~PERMISSIONS) == 0,
+        path,
+        "has mode bits other than read, write and execute");
+    unless(
+        isName(entry.owner()) && isName(entry.group()), path, "has an invalid owner or group name");
+    unless(
+        file == (entry.hash() != null),
+        path,
+        "must have a content hash if and only if it is a regular file");
+    unless(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
     String target = entry.target();
-    unless((entry.type() == Type.LINK) == (target != null), path, "leads nowhere, or is no link");
-    unless(target == null || isText(target), path, "leads to what is no path");
+    unless(
+        (entry.type() == Type.LINK) == (target != null),
+        path,
+        "must have a link target if and only if it is a symbolic link");
+    unless(
+        target == null || isText(target),
+        path,
+        "has a link target that is empty or contains a control character");
     checkSize(path, entry.size());
     if (target != null && isLonger(target, MOST_PATH_BYTES)) {
-      throw new RefusedException(Reason.BOUND, path + " has too long a target");
+      throw new RefusedException(
+          Reason.BOUND, path + " is a symbolic link whose target is too long");
     }
   }
 
@@ -149,7 +170,11 @@ public final class TreeRules {
       String target = entry.target();
       if (target != null && leadsOut(root, entry.path(), target)) {
         throw new RefusedException(
-            Reason.UNSAFE, entry.path() + " leads out of the set, to " + target + ": exclude it");
+            Reason.UNSAFE,
+            entry.path()
+                + " links to "
+                + target
+                + ", which is outside the file set. Remove or exclude the link");
       }
     }
   }

@@ -15,7 +15,7 @@ public record Withheld(String path, Cause cause) {
   /** Why a path is withheld, and what the operator can do about it. */
   public enum Cause {
     OPEN("is still being written: close it, or exclude it"),
-    CHANGING("keeps changing: let it settle, or exclude it"),
+    CHANGING("keeps changing: wait until the writes stop, or exclude it"),
     NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
     RESERVED("has the name of vim's test file, which is never replicated: rename or exclude it"),
     TARGET("links to a name that is not UTF-8 or has a control character: fix it, or exclude it"),
@@ -36,7 +36,9 @@ public record Withheld(String path, Cause cause) {
             .limit(MOST_NAMED)
             .map(each -> each.path + " " + each.cause.text)
             .collect(Collectors.joining("; "));
-    return all.size() > MOST_NAMED ? named + "; and " + (all.size() - MOST_NAMED) + " more" : named;
+    return all.size() > MOST_NAMED
+        ? named + "; and " + (all.size() - MOST_NAMED) + " more files"
+        : named;
   }
 
   /** Returns the refusal for a caller that needs these paths too. The list must not be empty. */

@@ -57,7 +57,9 @@ final class DataVerbs {
     List<DatasetStatus> wanted =
         sets.status().stream().filter(set -> name.isEmpty() || set.name().equals(name)).toList();
     if (wanted.isEmpty() && !name.isEmpty()) {
-      reply.error(Exit.REFUSED, "no set " + name + "; ssyncdctl data names all");
+      reply.error(
+          Exit.REFUSED,
+          "there is no dataset named " + name + ". Run ssyncdctl data to list the datasets");
       return;
     }
     boolean well = wanted.stream().allMatch(DataVerbs::isWell);
@@ -97,7 +99,10 @@ final class DataVerbs {
   private static String required(ObjectNode request, String field) {
     String text = request.path(field).asText("");
     if (text.isEmpty()) {
-      throw new IllegalArgumentException("which " + field + "? ssyncdctl data names all");
+      throw new IllegalArgumentException(
+          "the request lacks the field '"
+              + field
+              + "'. Run ssyncdctl data to list the datasets and preserved copies");
     }
     return text;
   }
@@ -107,10 +112,11 @@ final class DataVerbs {
     try {
       reply.result(Exit.OK, await(commands.submit(command), reply));
     } catch (RejectedExecutionException e) {
-      reply.error(Exit.TRY_AGAIN, MOST_COMMANDS + " commands on datasets are under way already");
+      reply.error(
+          Exit.TRY_AGAIN, MOST_COMMANDS + " dataset commands are already running. Try again later");
     } catch (ExecutionException e) {
       if (!(e.getCause() instanceof IOException failure)) {
-        throw new IllegalStateException("a command on a dataset failed", e.getCause());
+        throw new IllegalStateException("a dataset command failed unexpectedly", e.getCause());
       }
       boolean refused = DataException.reasonOf(failure) == DataException.Reason.REFUSED;
       reply.error(
@@ -125,7 +131,7 @@ final class DataVerbs {
       try {
         return end.get(LOOK_MS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException notYet) {
-        reply.step("under way");
+        reply.step("waiting for the dataset command to finish");
       }
     }
   }

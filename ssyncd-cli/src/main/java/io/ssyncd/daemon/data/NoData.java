@@ -24,7 +24,7 @@ public final class NoData implements Verb {
   public void answer(ObjectNode request, Reply reply) throws IOException {
     reply.error(
         Exit.CONFIGURATION,
-        "this daemon keeps no datasets: declare one in its configuration, ssyncd.data.sets.NAME"
-            + " { zfs = ..., copies = ... }, on all members, and restart them in turn");
+        "no datasets are configured. Add ssyncd.data.sets.NAME { zfs = ..., copies = ... } on all"
+            + " members, and restart them one at a time");
   }
 }

@@ -38,7 +38,12 @@ public final class OpenData {
       for (Dataset set : settings.data().orElseThrow().sets()) {
         Drivers.objection(set)
             .ifPresent(
-                why -> all.add("ssyncd.data.sets." + set.name() + " cannot be kept here: " + why));
+                why ->
+                    all.add(
+                        "ssyncd.data.sets."
+                            + set.name()
+                            + " cannot be used on this member: "
+                            + why));
       }
     }
     return all;

@@ -56,7 +56,7 @@ final class Awaited {
       // Of a disk or another member, not of who asks.
       throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
     }
-    return new IllegalStateException("a wish of a file set failed", cause);
+    return new IllegalStateException("a file set command failed unexpectedly", cause);
   }
 
   /** What is under way with a set, and whom it waits for. */
@@ -72,13 +72,13 @@ final class Awaited {
     List<String> open =
         status.members().stream()
             .filter(member -> member.reachable() && !member.text().isEmpty())
-            .map(member -> member.name() + " " + member.text())
+            .map(member -> member.name() + " (" + member.text() + ")")
             .toList();
     String what =
         switch (status.coming().state()) {
-          case STAGED -> "members fetch and check it";
-          case LIVE -> "members reload, one after the other";
-          default -> "it is done";
+          case STAGED -> "members are fetching and checking the new version";
+          case LIVE -> "members are reloading their services one at a time";
+          default -> "the change is complete";
         };
     return open.isEmpty() ? what : what + ": " + String.join("; ", open);
   }

@@ -48,10 +48,14 @@ final class DiffVerb extends Named {
     Access access = reply.access();
     boolean reveal = request.path("reveal").asBoolean();
     if (reveal && !access.isOwner()) {
-      throw new NotPermittedException("--reveal shows what its owner alone may read: root may");
+      throw new NotPermittedException(
+          "only root may use --reveal, because it shows the contents of private files");
     }
     if (reveal) {
-      log.info("files diff {} reveals contents to user {}", name, access.user());
+      log.info(
+          "File set {}: files diff --reveal showed private file contents to user {}.",
+          name,
+          access.user());
     }
     String of = against(request.path("of").asText(""), set.current());
     Manifest before = of.isEmpty() ? Manifest.EMPTY : tree(name, of, reply);
@@ -93,7 +97,7 @@ final class DiffVerb extends Named {
   private Manifest tree(String name, String of, Reply reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     return Awaited.end(
-        sets.manifest(name, of), () -> "reading " + (of.isEmpty() ? "the live tree" : of), reply);
+        sets.manifest(name, of), () -> "reading " + (of.isEmpty() ? "the local files" : of), reply);
   }
 
   private static @Nullable ObjectNode facts(@Nullable TreeEntry entry) {

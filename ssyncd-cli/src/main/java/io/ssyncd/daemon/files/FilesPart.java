@@ -39,7 +39,8 @@ public final class FilesPart implements ServicePart {
             .orElseThrow(
                 () ->
                     new IllegalArgumentException(
-                        "the configuration has a section files, which this build cannot keep")));
+                        "the configuration has a files section, but this build does not support"
+                            + " file sets")));
   }
 
   @Override
@@ -79,7 +80,11 @@ public final class FilesPart implements ServicePart {
         next.stream()
             .filter(each -> each.name().equals(set.name()))
             .findFirst()
-            .orElseThrow(() -> new IOException("it is out of the file, and ends with a restart"));
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "the file set was removed from the configuration, but stays active until"
+                            + " the daemon restarts"));
     sets.exchange(
         new FileSet(
             set.name(),

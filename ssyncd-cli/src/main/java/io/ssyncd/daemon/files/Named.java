@@ -52,9 +52,9 @@ abstract class Named implements Verb {
     if (found.isEmpty()) {
       reply.error(
           Exit.REFUSED,
-          "no set "
+          "there is no file set named "
               + name
-              + "; known: "
+              + ". Configured file sets: "
               + sets.status().stream()
                   .map(each -> each.set().name())
                   .collect(Collectors.joining(", ")));

@@ -25,7 +25,7 @@ public final class NoSets implements Verb {
   public void answer(ObjectNode request, Reply reply) throws IOException {
     reply.error(
         Exit.CONFIGURATION,
-        "this daemon keeps no file sets: declare one in its configuration,"
-            + " ssyncd.files.sets.NAME { path = ... }, on all members, and restart them in turn");
+        "no file sets are configured. Add ssyncd.files.sets.NAME { path = ... } on all members, and"
+            + " restart them one at a time");
   }
 }

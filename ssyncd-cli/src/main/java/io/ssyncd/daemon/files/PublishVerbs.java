@@ -50,7 +50,8 @@ final class PublishVerbs {
             NotPermittedException {
       String note = request.path("note").asText("");
       if (note.getBytes(StandardCharsets.UTF_8).length > MOST_NOTE_BYTES) {
-        throw new IllegalArgumentException("a note has at most " + MOST_NOTE_BYTES + " bytes");
+        throw new IllegalArgumentException(
+            "the note must not be longer than " + MOST_NOTE_BYTES + " bytes");
       }
       boolean dryRun = request.path("dryRun").asBoolean();
       CompletableFuture<SetVersion> wish =
@@ -74,8 +75,8 @@ final class PublishVerbs {
       }
       if (!access.isOwner()) {
         throw new NotPermittedException(
-            "--from takes any directory of this host to all members, with the daemon's rights: root"
-                + " may; without it what is live here is written");
+            "only root may use --from, because it can publish any directory that the daemon can"
+                + " read. Omit --from to publish the file set's own directory");
       }
       try {
         Path from = Path.of(request.path("from").asText());
@@ -84,15 +85,15 @@ final class PublishVerbs {
             throw new RefusedException(
                 RefusedException.Reason.SHRUNK,
                 from
-                    + " is no directory that the daemon sees; its unit hides /home and /root from"
-                    + " it");
+                    + " is not a directory that the daemon can access. The systemd unit hides /home"
+                    + " and /root from the daemon");
           }
           return Optional.of(from);
         }
       } catch (InvalidPathException e) {
-        throw new IllegalArgumentException("from is no path: " + e.getReason(), e);
+        throw new IllegalArgumentException("--from is not a valid path: " + e.getReason(), e);
       }
-      throw new IllegalArgumentException("from is an absolute path");
+      throw new IllegalArgumentException("--from must be an absolute path");
     }
   }
 
@@ -107,14 +108,18 @@ final class PublishVerbs {
       String name = set.set().name();
       if (request.path("lastKnown").asBoolean()) {
         SetVersion written =
-            Awaited.end(sets.restoreLastKnown(name), () -> "writing what this host holds", reply);
+            Awaited.end(
+                sets.restoreLastKnown(name),
+                () -> "restoring the newest version that this member has stored",
+                reply);
         reply.result(
             Exit.OK, SetsJson.version(written).put("set", name).put("result", "last-known"));
         return;
       }
       long version = request.path("number").asLong();
       if (version < 0) {
-        throw new IllegalArgumentException("a version is a number of files history");
+        throw new IllegalArgumentException(
+            "the version must be a number that ssyncdctl files history lists");
       }
       published(sets, set, sets.restore(name, version), false, reply);
     }

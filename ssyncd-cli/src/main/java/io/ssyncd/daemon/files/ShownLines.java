@@ -81,7 +81,11 @@ final class ShownLines {
       file.put("hidden", "binary");
     } catch (IOException e) {
       // Edits that another member has not published are there alone.
-      log.debug("{}: lines of {} cannot be had", set.name(), file.path("path"), e);
+      log.debug(
+          "File set {}: cannot read the contents of {} for files diff.",
+          set.name(),
+          file.path("path"),
+          e);
       file.put("hidden", "elsewhere");
     }
   }

@@ -28,7 +28,11 @@ final class StatusVerb implements Verb {
     if (!name.isEmpty()) {
       wanted.removeIf(status -> !status.set().name().equals(name));
       if (wanted.isEmpty()) {
-        reply.error(Exit.REFUSED, "no set " + name + "; ssyncdctl files status names all");
+        reply.error(
+            Exit.REFUSED,
+            "there is no file set named "
+                + name
+                + ". Run ssyncdctl files status to list the file sets");
         return;
       }
     }
@@ -38,7 +42,8 @@ final class StatusVerb implements Verb {
           String each = wanted.get(i).set().name();
           wanted.set(
               i,
-              Awaited.end(sets.verify(each), () -> "all members read the files of " + each, reply));
+              Awaited.end(
+                  sets.verify(each), () -> "all members are reading the files of " + each, reply));
         }
       } catch (RefusedException e) {
         reply.error(Exit.REFUSED, String.valueOf(e.getMessage()));

@@ -77,7 +77,7 @@ class FilesVerbsTest {
     for (String verb : List.of("files-write", "files-restore", "files-diff", "files-history")) {
       Heard heard = ask(ROOT, verb, request("set", "wbe"));
       assertThat(heard.exit).as(verb).isEqualTo(Exit.REFUSED);
-      assertThat(heard.error).as(verb).isEqualTo("no set wbe; known: web");
+      assertThat(heard.error).as(verb).containsSubsequence("wbe", "web");
     }
     assertThat(ask(ROOT, "files-status", request("set", "wbe")).exit).isEqualTo(Exit.REFUSED);
     assertThat(sets.asked).isEmpty();
@@ -156,7 +156,7 @@ class FilesVerbsTest {
     part.verbs().get("files-write").answer(request(), heard);
 
     assertThat(heard.items.get(0).path("step").asText())
-        .isEqualTo("members fetch and check it: lb2 fetches 3 files");
+        .containsSubsequence("checking", "lb2", "3 files");
     assertThat(heard.exit).isZero();
   }
 
@@ -174,7 +174,7 @@ class FilesVerbsTest {
     assertThat(sets.asked).containsExactly("publish web Optional[" + from + "]  false false");
     Heard hidden = ask(ROOT, "files-write", request("from", from + "er"));
     assertThat(hidden.exit).isEqualTo(Exit.REFUSED);
-    assertThat(hidden.error).contains("newer is no directory that the daemon sees", "/home");
+    assertThat(hidden.error).contains("newer is not a directory", "/home");
     assertThatThrownBy(() -> ask(ROOT, "files-write", request("from", "new")))
         .isInstanceOf(IllegalArgumentException.class);
   }

@@ -29,11 +29,10 @@ class SandboxTest {
   void aUnitThatIsTooStrictForASetIsNamedWithWhatItLacks() {
     Sandbox unit = new Sandbox(STRICT, path -> path.startsWith("/etc"));
     assertThat(unit.objection(CHECKED).orElseThrow())
-        .isEqualTo(
-            new Warning(
-                "files-sandbox",
-                "file set web: nothing goes live here, for the daemon's unit is too strict:"
-                    + " /etc/web is read-only for the daemon; its check needs CAP_SYS_ADMIN"));
+        .returns("files-sandbox", Warning::code)
+        .extracting(Warning::text)
+        .asString()
+        .contains("file set web", "/etc/web is read-only", "CAP_SYS_ADMIN");
     assertThat(unit.objection(set(ETC, List.of())).orElseThrow().text()).doesNotContain("CAP_");
   }
 

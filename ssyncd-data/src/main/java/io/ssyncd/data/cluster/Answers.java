@@ -31,14 +31,14 @@ final class Answers implements StreamServer.Answers {
   @Override
   public void answer(String member, byte[] question, OutputStream to) throws IOException {
     if (cluster.balancers().stream().noneMatch(each -> each.name().equals(member))) {
-      throw DataException.refused(member + " is no balancer of this cluster");
+      throw DataException.refused(member + " is not a balancer in this cluster");
     }
     DataInput in = Codec.fields(question);
     int kind = in.readUnsignedByte();
     Asker asker = new Asker(member, in.readUTF());
     SetLoop set = sets.get(asker.set());
     if (set == null) {
-      throw DataException.refused("its configuration has no such set");
+      throw DataException.refused("the requested dataset is not configured on the sending member");
     }
     switch (kind) {
       case RemoteSet.OFFER ->
@@ -48,9 +48,12 @@ final class Answers implements StreamServer.Answers {
       case RemoteSet.SNAPSHOT -> to.write(await(set.snapshot(), to).encode());
       case RemoteSet.SEND ->
           Optional.ofNullable(offers.get(asker))
-              .orElseThrow(() -> new IOException("nothing was offered"))
+              .orElseThrow(
+                  () -> new IOException("a transfer was requested before a generation was offered"))
               .send(new Offer.Request(in.readUTF(), in.readUTF(), in.readUTF()), to);
-      default -> throw DataException.refused("question " + kind + " is of a newer release");
+      default ->
+          throw DataException.refused(
+              "this release does not support dataset requests of type " + kind);
     }
   }
 
@@ -75,7 +78,8 @@ final class Answers implements StreamServer.Answers {
         }
         to.flush();
       }
-      throw new IOException("its disk took more than " + MOST_SECONDS + " s");
+      throw new IOException(
+          "the sending member's disk operation timed out after " + MOST_SECONDS + " s");
     } finally {
       work.cancel(false);
     }

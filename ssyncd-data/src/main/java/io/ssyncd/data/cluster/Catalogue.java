@@ -118,16 +118,19 @@ record Catalogue(
     all.put(live, new Copy(from.isAfter(newest()) ? from : newest(), false, null, nowMs));
     all.remove(by);
     String text =
-        "live from " + from.name() + ", " + Math.max(0, nowMs - from.currentMs()) / 1000 + " s old";
+        "went live from generation "
+            + from.name()
+            + ", which was "
+            + Math.max(0, nowMs - from.currentMs()) / 1000
+            + " s old";
     if (newest().isAfter(from)) {
       text +=
-          "; "
+          "; the newer generation "
               + newest().name()
-              + " was on "
+              + " existed only on "
               + Stream.concat(Stream.of(live), copies.keySet().stream())
                   .filter(member -> !newest().isAfter(heldBy(member)))
-                  .collect(Collectors.joining(", "))
-              + " alone";
+                  .collect(Collectors.joining(", "));
     }
     all.replaceAll(
         (member, copy) -> {

@@ -58,7 +58,11 @@ final class Cluster {
     Catalogue catalogue = table.of(set);
     if (catalogue == null) {
       throw DataException.refused(
-          set + " is not started: ssyncdctl data start " + set + ", on the member that holds it");
+          "dataset "
+              + set
+              + " has not been started. Run ssyncdctl data start "
+              + set
+              + " on the member that has the data");
     }
     return catalogue;
   }
@@ -78,7 +82,8 @@ final class Cluster {
               + ". Try again.");
     }
     if (outcome != Outcome.APPLIED && outcome != Outcome.DUPLICATE) {
-      throw new IOException("the log did not take the catalogue: " + outcome);
+      throw new IOException(
+          "the dataset's state could not be committed to the Raft log: " + outcome);
     }
   }
 
@@ -96,7 +101,8 @@ final class Cluster {
   }
 
   StreamClient connect(String to) throws IOException {
-    String host = link.host(to).orElseThrow(() -> new IOException(to + " is no member"));
+    String host =
+        link.host(to).orElseThrow(() -> new IOException(to + " is not a member of the cluster"));
     int port = notice(to).map(Notice::port).orElse(config.port());
     return new StreamClient(
         to,
@@ -111,7 +117,8 @@ final class Cluster {
   }
 
   private MemberTls tls() throws DataException {
-    return tls.orElseThrow(() -> DataException.refused("datasets need cluster.tls"));
+    return tls.orElseThrow(
+        () -> DataException.refused("datasets require TLS between members. Configure cluster.tls"));
   }
 
   private boolean admits(InetAddress address) {
@@ -125,7 +132,7 @@ final class Cluster {
     try {
       return Arrays.asList(InetAddress.getAllByName(host)).contains(address);
     } catch (UnknownHostException e) {
-      log.debug("{} has no address now", host, e);
+      log.debug("Cannot resolve the host name {}.", host, e);
       return false;
     }
   }

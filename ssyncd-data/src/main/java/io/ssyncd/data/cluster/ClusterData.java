@@ -58,7 +58,7 @@ public final class ClusterData implements ClusterService, Datasets {
   }
 
   private HostSets sets() {
-    return Objects.requireNonNull(sets, "the node was not started");
+    return Objects.requireNonNull(sets, "dataset replication has not started yet");
   }
 
   @Override
@@ -100,9 +100,10 @@ public final class ClusterData implements ClusterService, Datasets {
       }
     }
     throw DataException.refused(
-        "nothing of that name is set aside on "
+        "no preserved copy has that name on "
             + member.member()
-            + ". Run ssyncdctl data on the member that warns of data-aside for the names");
+            + ". To list the names, run ssyncdctl data on the member that shows the warning"
+            + " data-aside");
   }
 
   @Override
@@ -137,7 +138,7 @@ public final class ClusterData implements ClusterService, Datasets {
         subjects.put(
             "dataset " + set,
             loop == null
-                ? Readiness.unavailable("it is not in this member's data.sets")
+                ? Readiness.unavailable("the dataset is missing from data.sets on this member")
                 : loop.readiness(catalogue, host.view.isIncomplete(set, catalogue)));
       }
     }
@@ -181,7 +182,8 @@ public final class ClusterData implements ClusterService, Datasets {
 
   @Override
   public CompletableFuture<byte[]> answer(String from, byte[] question) {
-    return CompletableFuture.failedFuture(new IOException("datasets are asked for at data.port"));
+    return CompletableFuture.failedFuture(
+        new IOException("dataset requests must be sent to data.port, not to the cluster port"));
   }
 
   @Override

@@ -56,7 +56,11 @@ final class Codec {
     DataInput in = new DataInputStream(new ByteArrayInputStream(message));
     int format = in.readUnsignedByte();
     if (format != FORMAT) {
-      throw new IOException("datasets in format " + format + "; this release reads " + FORMAT);
+      throw new IOException(
+          "the dataset state has format "
+              + format
+              + ", but this release reads only format "
+              + FORMAT);
     }
     return in;
   }
@@ -124,7 +128,7 @@ final class Codec {
       generations.add(generation(in));
     }
     if (generations.isEmpty()) {
-      throw new IOException("a catalogue without a generation");
+      throw new IOException("the dataset state is corrupt: it lists no generation");
     }
     SortedMap<String, Catalogue.Copy> copies = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {

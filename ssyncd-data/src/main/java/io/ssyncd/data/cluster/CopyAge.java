@@ -71,13 +71,15 @@ final class CopyAge {
     Generation held = catalogue.heldBy(self);
     if (held == null) {
       outdated = null;
-      return behind("its copy must be resynchronised with the live dataset", failing);
+      return behind("the replica must be resynchronised with the live dataset", failing);
     }
     if (!newest.isAfter(held)) {
       outdated = null;
       return nowNanos - confirmedNanos > interval().plus(GRACE).toNanos()
           ? Readiness.notReady(
-              "its copy may be out of date, because " + catalogue.live() + " takes no snapshots")
+              "the replica may be out of date, because "
+                  + catalogue.live()
+                  + " has stopped taking snapshots")
           : Readiness.READY;
     }
     if (!held.name().equals(outdated)) {
@@ -96,7 +98,7 @@ final class CopyAge {
     boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
     tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
     return tooOld
-        ? behind("its copy is older than data.every plus one transfer", failing || stalled)
+        ? behind("the replica is older than data.every plus one transfer", failing || stalled)
         : Readiness.READY;
   }
 
@@ -112,7 +114,7 @@ final class CopyAge {
 
   private static Readiness behind(String reason, boolean stuck) {
     return stuck
-        ? Readiness.notReady(reason + ", and the transfer does not succeed")
+        ? Readiness.notReady(reason + ", and the transfer is failing or stalled")
         : Readiness.catchingUp(reason, 0, Duration.ZERO);
   }
 }

@@ -35,7 +35,10 @@ final class FullCopyFallback {
   void pull(Offer offer, Transfer transfer) throws IOException {
     boolean full = failures >= MAX_FAILURES;
     if (full) {
-      log.warn("{}: {} transfers in a row have failed. Pulling a full copy.", set, failures);
+      log.warn(
+          "Dataset {}: {} incremental transfers in a row have failed. Pulling a full copy.",
+          set,
+          failures);
       failures = 0;
     }
     try {
@@ -44,7 +47,12 @@ final class FullCopyFallback {
     } catch (DataException e) {
       switch (DataException.reasonOf(e)) {
         case FAILED, BASE_DIFFERS -> failures += full ? 0 : 1;
-        case REFUSED, FULL, BUSY -> log.debug("{}: a full copy would not help", set, e);
+        case REFUSED, FULL, BUSY ->
+            log.debug(
+                "Dataset {}: not falling back to a full copy, which would fail for the same"
+                    + " reason.",
+                set,
+                e);
       }
       throw e;
     }

@@ -94,7 +94,7 @@ final class HostSets {
         heirSeenNanos = System.nanoTime();
       }
     } catch (RuntimeException e) {
-      log.error("datasets: unexpected error", e);
+      log.error("Unexpected error in dataset replication.", e);
     }
   }
 
@@ -125,7 +125,8 @@ final class HostSets {
     } catch (IOException e) {
       deaf =
           WarningCatalogue.DATA_PORT.with(
-              "nobody can pull from here: data.port "
+              "other members cannot pull datasets from this member, because it cannot listen on"
+                  + " data.port "
                   + cluster.config.port()
                   + ": "
                   + e.getMessage());
@@ -149,7 +150,7 @@ final class HostSets {
     if (loop == null) {
       throw DataException.refused(
           cluster.self
-              + " keeps no such set; it has "
+              + " has no dataset with that name. Configured datasets: "
               + (loops.isEmpty() ? "none" : String.join(", ", loops.keySet())));
     }
     return loop;
@@ -176,7 +177,7 @@ final class HostSets {
         // The caller judged the successor by a readiness that did not include a new finding.
         if (snapshot(set).incomplete() && !knownIncomplete) {
           throw DataException.refused(
-              "Leadership stays, because dataset "
+              "The handover was cancelled, because dataset "
                   + set
                   + " has a new mount or subvolume that is not replicated. See data-nested in"
                   + " the leader's status.");
@@ -187,7 +188,10 @@ final class HostSets {
           throw e;
         }
         // A leader whose disk fails is one to leave.
-        log.warn("{}: no generation before the hand-over: {}", set, e.getMessage());
+        log.warn(
+            "Dataset {}: could not create a generation before the handover: {}",
+            set,
+            e.getMessage());
       }
       Generation last = cluster.started(set).newest();
       if (!Waits.until(
@@ -195,11 +199,11 @@ final class HostSets {
           HAND_OVER.minusNanos(System.nanoTime() - began))) {
         throw new IOException(
             heir
-                + " does not have "
+                + " has not received generation "
                 + last.name()
-                + " of "
+                + " of dataset "
                 + set
-                + " yet, so leadership stays: see ssyncdctl data");
+                + " yet, so the handover was cancelled. See ssyncdctl data");
       }
     }
   }
@@ -212,7 +216,7 @@ final class HostSets {
       throw new IOException(
           "leadership was handed to "
               + heir
-              + ", but not all datasets are live there: see ssyncdctl data");
+              + ", but not all datasets are live on that member yet. See ssyncdctl data");
     }
   }
 
@@ -234,11 +238,14 @@ final class HostSets {
                         && port.isIdle(),
                 HAND_OVER)
             || !asked.getAsBoolean()) {
-          log.warn("no leader has taken the last state of the datasets: it stays on this host");
+          log.warn(
+              "No new leader pulled the final generation of the datasets before shutdown. The"
+                  + " latest writes may exist only on this member.");
         }
       }
     } catch (InterruptedIOException e) {
-      log.warn("the next leader is not waited for", e);
+      log.warn(
+          "Stopped waiting for the next leader to pull the final generation of the datasets.", e);
     }
     synchronized (this) {
       ticks.shutdownNow();

@@ -87,7 +87,11 @@ final class LocalSet {
     try {
       disk.takeDown(catalogue.epoch());
     } catch (DataException e) {
-      log.warn("{}: what is written from now on will be set aside: {}", name, e.getMessage());
+      log.warn(
+          "Dataset {} could not be taken offline. Further writes will go into a preserved copy and"
+              + " will not be replicated: {}",
+          name,
+          e.getMessage());
       return capture(catalogue, true);
     }
     Generation last = capture(catalogue, true);
@@ -144,9 +148,10 @@ final class LocalSet {
       throws IOException {
     if (!head(held).equals(to)) {
       log.warn(
-          "{}: setting aside {}",
+          "Dataset {}: moving {} to a preserved copy.",
           name,
-          to.map(last -> "what came here after " + last.name()).orElse("all that is here"));
+          to.map(last -> "the local changes after generation " + last.name())
+              .orElse("all local data"));
       disk.rewind(to.map(Snapshot::name).orElse(null), catalogue.epoch());
     }
   }
@@ -156,9 +161,10 @@ final class LocalSet {
     Generation generation = offered.generation();
     disk.pull(generation.name(), offered.offer(), catalogue.epoch());
     if (!disk.snapshots().contains(generation.snapshot())) {
-      throw new IOException(generation.name() + " was received, and is not whole");
+      throw new IOException(
+          "generation " + generation.name() + " is incomplete after the transfer");
     }
-    log.debug("{}: has {}", name, generation.name());
+    log.debug("Dataset {}: received generation {}.", name, generation.name());
     return generation;
   }
 
@@ -198,8 +204,9 @@ final class LocalSet {
     throw new DataException(
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
-            + " MB are free, less than data.min-free: old generations go, and no new one comes."
-            + " Deleted files free their space after ssyncdctl data snapshot and data pull");
+            + " MB of free space is less than data.min-free. Old generations are deleted, and"
+            + " replication is paused. After you delete files, run ssyncdctl data snapshot and data"
+            + " pull to free their space");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

@@ -136,30 +136,33 @@ final class SetLoop {
               catalogue, cluster.self, follower.pulled.sum(), last != null, System.nanoTime());
     }
     if (!hasData) {
-      return Readiness.unavailable("it has no complete copy");
+      return Readiness.unavailable("this member has no complete replica");
     }
     if (unfit) {
-      return Readiness.unavailable("it failed to go live on this member");
+      return Readiness.unavailable("the dataset failed to go live on this member");
     }
     if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
-      return Readiness.unavailable("it is still in use by a process or a mount (data-busy)");
+      return Readiness.unavailable(
+          "the dataset is still in use by a process or a mount (data-busy)");
     }
     if (!catalogue.live().equals(cluster.self)) {
       if (!facts.obstacles().isEmpty() || (last != null && follower.isLivePathBlocked())) {
-        return Readiness.unavailable("it could not go live on this member (data-failed)");
+        return Readiness.unavailable(
+            "the dataset would fail to go live on this member (data-failed)");
       }
       if (incomplete) {
         copy =
             copy.worse(
                 Readiness.notReady(
-                    "its copy lacks the subvolumes or mounts below the live dataset on "
+                    "the replica lacks the subvolumes or mounts below the live dataset on "
                         + catalogue.live()
                         + " (data-nested)"));
       }
     }
     return inspected
         ? copy
-        : copy.worse(Readiness.catchingUp("its disk has not been inspected yet", 0, Duration.ZERO));
+        : copy.worse(
+            Readiness.catchingUp("the replica has not been inspected yet", 0, Duration.ZERO));
   }
 
   /** Some leader has it live. */
@@ -182,7 +185,10 @@ final class SetLoop {
           Catalogue before = cluster.catalogue(name);
           if (before != null && !force) {
             throw DataException.refused(
-                name + " is started already; --force begins anew with what is here");
+                "dataset "
+                    + name
+                    + " is already started. Use --force to restart replication from this member's"
+                    + " data");
           }
           Term now = requireLead();
           local.disk.check();
@@ -197,7 +203,7 @@ final class SetLoop {
                   now.epoch(),
                   cluster.self,
                   id,
-                  "started with " + first.name(),
+                  "started with generation " + first.name(),
                   List.of(first),
                   new TreeMap<>()));
           liveIn = 0;
@@ -223,7 +229,8 @@ final class SetLoop {
           cluster.catchUp();
           Generation newest = cluster.started(name).newest();
           if (cluster.started(name).live().equals(cluster.self)) {
-            throw DataException.refused(name + " is live here: there is nothing to pull");
+            throw DataException.refused(
+                "dataset " + name + " is live on this member, so there is nothing to pull");
           }
           wake();
           for (int i = 0; i < 2; i++) { // the first may finish an earlier generation
@@ -234,8 +241,10 @@ final class SetLoop {
             }
           }
           throw new IOException(
-              newest.name()
-                  + " cannot be had now: a leader has yet to go live, or to take a generation");
+              "generation "
+                  + newest.name()
+                  + " is not available yet, because the leader has not made the dataset live or"
+                  + " created a generation. Try again later");
         });
   }
 
@@ -280,7 +289,7 @@ final class SetLoop {
         () -> {
           awaitWriters(() -> epoch < cluster.epoch());
           if (epoch < Math.max(cluster.epoch(), releasedTo)) {
-            throw new IOException("epoch " + epoch + " is over");
+            throw new IOException("the request comes from a former leader (epoch " + epoch + ")");
           }
           releasedTo = epoch;
           liveIn = 0;
@@ -305,7 +314,7 @@ final class SetLoop {
     return waiting.offer(task)
         ? task
         : CompletableFuture.failedFuture(
-            new IOException(MOST_WAITING + " requests wait for " + name));
+            new IOException(MOST_WAITING + " requests are already pending for dataset " + name));
   }
 
   // ---- the set's thread ----
@@ -326,7 +335,7 @@ final class SetLoop {
         }
       }
     } catch (InterruptedException e) {
-      log.debug("{}: ended", name);
+      log.debug("Dataset {}: replication has stopped.", name);
     }
   }
 
@@ -341,12 +350,13 @@ final class SetLoop {
       return pause;
     } catch (IOException | RuntimeException e) {
       if (ending || epoch != cluster.epoch()) {
-        log.debug("{}: a step was overtaken", name, e);
+        log.debug(
+            "Dataset {}: a leader change or shutdown interrupted the current operation.", name, e);
         return RETRY;
       }
       Exception before = failure;
       if (before == null || !Objects.equals(before.getMessage(), e.getMessage())) {
-        log.warn("{}: {}", name, e.getMessage(), e instanceof IOException ? null : e);
+        log.warn("Dataset {}: {}", name, e.getMessage(), e instanceof IOException ? null : e);
       }
       failure = e;
       failures.increment();
@@ -366,7 +376,10 @@ final class SetLoop {
     try {
       cluster.catchUp();
     } catch (IOException e) {
-      log.debug("{}: stays as it is without a majority", name, e); // the node warns of that
+      log.debug(
+          "Dataset {}: replication is paused until there is a quorum.",
+          name,
+          e); // the node warns of that
       return RETRY;
     }
     look();
@@ -422,14 +435,14 @@ final class SetLoop {
       liveIn = 0;
       unfit = local.disk.liveId() == null;
       throw DataException.refused(
-          "the live set is gone, or was replaced; if what is there now is meant: ssyncdctl data"
-              + " start "
+          "the live dataset was deleted or replaced. To replicate the data that is now at the live"
+              + " path, run ssyncdctl data start "
               + name
               + " --force");
     }
     if (liveIn != now.epoch()) {
       catalogue = takeOver(catalogue, now.epoch());
-      log.info("{} {}", name, catalogue.origin());
+      log.info("Dataset {} is live on this member ({}).", name, catalogue.origin());
       liveIn = now.epoch();
       hasData = true;
       writers.live(name);
@@ -478,7 +491,10 @@ final class SetLoop {
 
   private void awaitWriters(BooleanSupplier unless) throws IOException {
     if (!Waits.until(() -> writers.stopped() || unless.getAsBoolean(), HOOKS_MOST)) {
-      log.warn("{}: hooks have not ended within {} s", name, HOOKS_MOST.toSeconds());
+      log.warn(
+          "Dataset {}: the hooks did not finish within {} s. Taking the dataset offline anyway.",
+          name,
+          HOOKS_MOST.toSeconds());
     }
   }
 
@@ -499,7 +515,8 @@ final class SetLoop {
     if (now == null) {
       throw new IOException(
           cluster.self
-              + " does not lead, and a set is live on the leader alone: ssyncdctl switch master");
+              + " is not the leader, and a dataset is live only on the leader. Run the command on"
+              + " the leader, or run ssyncdctl switch master first");
     }
     return now;
   }

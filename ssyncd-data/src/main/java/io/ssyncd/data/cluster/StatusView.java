@@ -101,14 +101,18 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
       if (member.reachable() && state(member.name(), set).isEmpty()) {
         all.add(
             WarningCatalogue.DATA_DIFFER.with(
-                member.name() + " does not have " + set + " in data.sets",
+                member.name() + " does not have dataset " + set + " in data.sets",
                 WarningField.MEMBER.is(member.name())));
       } else if (member.reachable()
           && !member.self()
           && state(member.name(), set).filter(Notice.State::failing).isPresent()) {
         all.add(
             WarningCatalogue.DATA_BEHIND.with(
-                set + ": a step fails on " + member.name() + ", whose status says why",
+                "dataset "
+                    + set
+                    + ": replication is failing on "
+                    + member.name()
+                    + ". Run ssyncdctl status on that member to see the cause",
                 WarningField.MEMBER.is(member.name())));
       }
     }
@@ -116,13 +120,16 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     if (catalogue == null) {
       all.add(
           WarningCatalogue.DATA_NOT_STARTED.with(
-              set + ": it has not been started, so none of its data is replicated"));
+              "dataset " + set + " has not been started, so none of its data is replicated"));
       return all;
     }
     if (!isServing(set)) {
       all.add(
           WarningCatalogue.DATA_NOT_LIVE.with(
-              set + " is live on no leader; it last was on " + catalogue.live()));
+              "dataset "
+                  + set
+                  + " is not live on the leader. It was last live on "
+                  + catalogue.live()));
     }
     copies(set, catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
     return all;
@@ -134,27 +141,34 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     if (age == null || known == null) {
       return List.of(
           WarningCatalogue.DATA_BEHIND.with(
-              set + ": " + copy.member() + " has no whole copy",
+              "dataset " + set + ": " + copy.member() + " has no complete replica",
               WarningField.MEMBER.is(copy.member())));
     }
     List<Warning> all = new ArrayList<>();
     if (age.compareTo(cluster.config.every().multipliedBy(3).plusMinutes(1)) > 0) {
       all.add(
           WarningCatalogue.DATA_BEHIND.with(
-              set + ": the copy on " + copy.member() + " is " + age.toMinutes() + " min old",
+              "dataset "
+                  + set
+                  + ": the replica on "
+                  + copy.member()
+                  + " is "
+                  + age.toMinutes()
+                  + " min old",
               WarningField.MEMBER.is(copy.member())));
     }
     Duration left = cluster.config.away().minus(since(known.seenMs()));
     if (!copy.reachable() && left.compareTo(NOTICE) < 0 && !facts(set).bookmarks()) {
       all.add(
           WarningCatalogue.DATA_AWAY.with(
-              set
+              "dataset "
+                  + set
                   + ": "
                   + copy.member()
                   + " may need a full copy "
                   + (left.isNegative()
-                      ? "when it is back"
-                      : "unless it is back within " + left.toMinutes() + " min"),
+                      ? "when it returns"
+                      : "unless it returns within " + left.toMinutes() + " min"),
               WarningField.MEMBER.is(copy.member())));
     }
     return all;
@@ -169,8 +183,10 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     if (!facts.aside().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_ASIDE.with(
-              set
-                  + ": data that the live set may lack was set aside on this host, in data.sets."
+              "dataset "
+                  + set
+                  + ": this member preserved data that may be missing from the live dataset. The"
+                  + " preserved copies are in data.sets."
                   + set
                   + ".copies: "
                   + String.join(", ", facts.aside())));
@@ -178,8 +194,9 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     if (!facts.unreplicated().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_NESTED.with(
-              set
-                  + ": these subvolumes or mounts below it are not replicated: "
+              "dataset "
+                  + set
+                  + ": these nested subvolumes or mounts are not replicated: "
                   + some(facts.unreplicated())));
     }
     Catalogue catalogue = cluster.catalogue(set);
@@ -187,15 +204,20 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
       if (!facts.strays().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_STRAY.with(
-                set
-                    + ": this standby has files of its own at "
+                "dataset "
+                    + set
+                    + ": this standby has local files at "
                     + some(facts.strays())
-                    + ". They are not replicated, and a failover will set them aside."));
+                    + ". They are not replicated, and a failover will move them to a preserved"
+                    + " copy."));
       }
       if (!facts.obstacles().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_FAILED.with(
-                set + " could not go live on this member: " + some(facts.obstacles())));
+                "dataset "
+                    + set
+                    + " would fail to go live on this member: "
+                    + some(facts.obstacles())));
       }
     }
     return all;
@@ -208,7 +230,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
   }
 
   private static Warning warning(String set, Exception failure) {
-    String text = set + ": " + failure.getMessage();
+    String text = "dataset " + set + ": " + failure.getMessage();
     return switch (DataException.reasonOf(failure)) {
       case FULL -> WarningCatalogue.DATA_FULL.with(text);
       case BUSY -> WarningCatalogue.DATA_BUSY.with(text);

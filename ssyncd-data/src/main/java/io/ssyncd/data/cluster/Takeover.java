@@ -86,7 +86,7 @@ final class Takeover {
     }
     pullNewest();
     if (best == null) {
-      throw new IOException("no member in reach has a whole copy");
+      throw new IOException("no reachable member has a complete replica");
     }
     return best;
   }
@@ -137,7 +137,11 @@ final class Takeover {
             gaveWay = true; // so that another one leads; if none does, old data is better than none
             throw e;
           }
-          log.warn("{}: going on without what {} has: {}", local.name, member, e.getMessage());
+          log.warn(
+              "Dataset {}: cannot pull from {}, so any newer data on that member is left out: {}",
+              local.name,
+              member,
+              e.getMessage());
           return;
         }
       }

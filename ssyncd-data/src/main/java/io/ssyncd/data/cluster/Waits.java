@@ -37,7 +37,7 @@ final class Waits {
     } catch (InterruptedException e) {
       throw interrupted();
     } catch (CancellationException e) {
-      throw new IOException("the daemon ends", e);
+      throw new IOException("the daemon is stopping", e);
     } catch (ExecutionException e) {
       Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
       throw cause instanceof IOException failure
@@ -48,6 +48,6 @@ final class Waits {
 
   private static InterruptedIOException interrupted() {
     Thread.currentThread().interrupt();
-    return new InterruptedIOException("the daemon ends");
+    return new InterruptedIOException("the daemon is stopping");
   }
 }

@@ -62,7 +62,10 @@ final class BtrfsAside {
     try {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
-      log.debug("Only a subvolume can be moved into another subvolume", e);
+      log.debug(
+          "Cannot move plain files into another subvolume, so they are preserved next to the live"
+              + " path.",
+          e);
       // The link comes first, so that a crash cannot leave the data unreported.
       Files.createSymbolicLink(entry, besideLive(entry));
       try {
@@ -76,7 +79,7 @@ final class BtrfsAside {
 
   /** Sets aside data whose proof does not hold, and logs the reason. */
   void keep(Path path, DeletionProof failed, long epoch) throws IOException {
-    log.warn("{}. It is set aside: see ssyncdctl data.", failed);
+    log.warn("{}. It is now a preserved copy; see ssyncdctl data.", failed);
     keep(path, epoch);
   }
 

@@ -93,11 +93,13 @@ final class BtrfsDriver implements DataDriver {
     Path beside = Files.exists(copies) ? copies : Objects.requireNonNull(copies.getParent());
     String mount = Mounts.of(above);
     if (!mount.equals(Mounts.of(beside))) {
-      throw DataException.refused(live + " and " + copies + " are not within one mount");
+      throw DataException.refused(live + " and " + copies + " must be on the same btrfs mount");
     }
     if (isSubvolume(live) && !mount.equals(Mounts.of(live))) {
       throw DataException.refused(
-          live + " is a mount point, which cannot be moved: mount the subvolume above it");
+          live
+              + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
+              + " instead");
     }
     btrfs.run("filesystem", "df", above.toString()); // fails on all but btrfs
   }
@@ -127,7 +129,10 @@ final class BtrfsDriver implements DataDriver {
             .toList();
     if (!inherited.isEmpty()) {
       log.warn(
-          "The snapshots {} of {} share a received UUID. They are set aside.", inherited, live);
+          "The snapshots {} of {} share a received UUID. They cannot be replicated, so they become"
+              + " preserved copies.",
+          inherited,
+          live);
       setAside(inherited, epoch);
     }
   }
@@ -174,9 +179,10 @@ final class BtrfsDriver implements DataDriver {
       throw DataException.refused(
           live
               + (Files.exists(live)
-                  ? " is no subvolume. Rename it, run btrfs subvolume create, and move the data in"
-                  : " does not exist on this member. Start the set on the member that has the data,"
-                      + " or run btrfs subvolume create"));
+                  ? " is not a btrfs subvolume. Rename it, run btrfs subvolume create, and move the"
+                        + " data in"
+                  : " does not exist on this member. Start the dataset on the member that has the"
+                        + " data, or run btrfs subvolume create"));
     }
     capture = null;
     aside.keep(down, epoch);
@@ -254,7 +260,7 @@ final class BtrfsDriver implements DataDriver {
       move(down, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
-      throw new IOException(live + " is no writable subvolume");
+      throw new IOException(live + " is not a writable btrfs subvolume");
     }
   }
 
@@ -297,7 +303,8 @@ final class BtrfsDriver implements DataDriver {
         throw e;
       }
       // Debian 12's btrfs-progs do not find the source of a reflink on the way back.
-      log.warn("a full copy in place of the difference: {}", e.getMessage());
+      log.warn(
+          "The incremental btrfs transfer failed. Pulling a full copy instead: {}", e.getMessage());
       receive(name, from, "");
     }
   }
@@ -378,7 +385,7 @@ final class BtrfsDriver implements DataDriver {
       return List.of(above + " is missing, read-only or immutable");
     }
     if (Mounts.within(live).contains(Mounts.real(live).toString())) {
-      return List.of(live + " is a mount point, which cannot be moved");
+      return List.of(live + " is a mount point, which ssyncd cannot rename");
     }
     if (Files.exists(live) && !Files.isSymbolicLink(live) && !Files.isWritable(live)) {
       return List.of(live + " is read-only or immutable");

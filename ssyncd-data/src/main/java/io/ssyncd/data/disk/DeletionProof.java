@@ -23,7 +23,8 @@ final class DeletionProof {
 
   /** An operator named something that was set aside. */
   static DeletionProof dropped(Aside aside, String name) {
-    return new DeletionProof(name, List.of()).unless(!aside.matches(name), "it was not set aside");
+    return new DeletionProof(name, List.of())
+        .unless(!aside.matches(name), "it is not a preserved copy");
   }
 
   /**

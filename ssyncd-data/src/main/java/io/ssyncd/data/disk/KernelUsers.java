@@ -47,7 +47,7 @@ final class KernelUsers {
           users.add(
               new User("the loop device /dev/" + device.getFileName(), file.replaceAll("\n$", "")));
         } catch (IOException e) {
-          log.trace("{} is not attached to a file", device, e);
+          log.trace("The loop device {} is not attached to a file.", device, e);
         }
       }
     }
@@ -73,7 +73,7 @@ final class KernelUsers {
     try {
       text = new String(Files.readAllBytes(table), UTF_8);
     } catch (NoSuchFileException e) {
-      log.trace("This host has no NFS server", e);
+      log.trace("This host has no NFS server.", e);
       return List.of();
     }
     List<String> own = spellings(directory.toString());

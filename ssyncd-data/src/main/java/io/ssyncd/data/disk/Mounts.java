@@ -21,7 +21,7 @@ final class Mounts {
   /** The mount point that a directory is in. */
   static String of(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
-      throw DataException.refused(directory + " does not exist: is its disk mounted?");
+      throw DataException.refused(directory + " does not exist. Check that its disk is mounted");
     }
     String real = directory.toRealPath() + "/";
     return list("self")

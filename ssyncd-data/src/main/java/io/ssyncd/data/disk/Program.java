@@ -105,7 +105,8 @@ class Program {
 
   private static void requireHarmless(List<String> arguments) {
     if (DESTRUCTIVE.matcher(String.join(" ", arguments)).matches()) {
-      throw new IllegalArgumentException(arguments + " needs a DeletionProof");
+      throw new IllegalArgumentException(
+          "the destructive command " + arguments + " must not run without a DeletionProof");
     }
   }
 
@@ -132,7 +133,7 @@ class Program {
       run.process.getOutputStream().close();
       byte[] output = run.process.getInputStream().readNBytes(MOST_OUTPUT);
       if (output.length == MOST_OUTPUT) {
-        throw new IOException(run + " prints more than " + MOST_OUTPUT + " bytes");
+        throw new IOException(run + " exceeded the output limit of " + MOST_OUTPUT + " bytes");
       }
       run.awaitSuccess();
       return new String(output, StandardCharsets.UTF_8).lines().toList();
@@ -201,7 +202,9 @@ class Program {
             .filter(Files::isExecutable)
             .findFirst()
             .orElseThrow(
-                () -> new DataException(Reason.FAILED, program + " is not in the PATH " + search));
+                () ->
+                    new DataException(
+                        Reason.FAILED, program + " was not found in the daemon's PATH: " + search));
     Optional<String> objection = ProgramFile.objection(file);
     if (objection.isPresent()) {
       throw new DataException(Reason.FAILED, objection.get());
@@ -246,7 +249,7 @@ class Program {
 
     void awaitSuccess() throws IOException {
       if (!endsWithin(Duration.ofMinutes(MOST_MINUTES))) {
-        throw new IOException(this + " does not end");
+        throw new IOException(this + " did not exit in time");
       }
       if (process.exitValue() != 0) {
         String text = complaint.join();
@@ -270,7 +273,7 @@ class Program {
       }
       boolean childrenEnded = kin.kill(process);
       if (!endsWithin(Duration.ofSeconds(10)) || !childrenEnded) {
-        log.warn("{} was killed, but it or one of its children is still running", this);
+        log.warn("{} was killed, but it or one of its children is still running.", this);
       }
     }
 

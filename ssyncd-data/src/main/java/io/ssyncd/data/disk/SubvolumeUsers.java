@@ -78,7 +78,8 @@ final class SubvolumeUsers {
       }
       mounts = new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
     } catch (IOException | UncheckedIOException e) {
-      log.trace("{} has ended, or a security module hides it", process, e);
+      log.trace(
+          "Cannot inspect {}: the process has exited, or a security module hides it.", process, e);
     }
     String root = process + "/root";
     boolean mounted =
@@ -104,7 +105,10 @@ final class SubvolumeUsers {
     try {
       return device.equals(Files.getAttribute(Path.of(file), "unix:dev"));
     } catch (IOException | InvalidPathException e) {
-      log.trace("{} was closed, or is not in this namespace", file, e);
+      log.trace(
+          "Cannot inspect the open file {}: it was closed, or is in another mount namespace.",
+          file,
+          e);
       return false;
     }
   }

@@ -57,7 +57,7 @@ final class ZfsAside {
   void keepSnapshots(List<ZfsPart> tree, GenerationName name, DeletionProof failed)
       throws IOException {
     String item = pool.aside.lost(name.epoch(), pool.takenNames());
-    log.warn("{}. It is set aside as {}: see ssyncdctl data.", failed, item);
+    log.warn("{}. It is now the preserved copy {}; see ssyncdctl data.", failed, item);
     for (int i = tree.size() - 1; i >= 0; i--) {
       ZfsPart part = tree.get(i);
       if (part.snapshot(name).isPresent()) {
@@ -91,7 +91,7 @@ final class ZfsAside {
         pool.mounts.file(beside(path, item)),
         StandardCopyOption.ATOMIC_MOVE);
     log.warn(
-        "The mount point {} was not empty. Its files are set aside in {}.",
+        "The mount point {} was not empty. Its files are preserved in {}.",
         path,
         beside(path, item));
   }

@@ -53,7 +53,7 @@ final class ZfsDeletion {
     if (proof.holds()) {
       zfs.destroy(proof, "destroy", "-r", pool.incoming);
     } else {
-      log.warn("{}. It is set aside: see ssyncdctl data.", proof);
+      log.warn("{}. It is now a preserved copy; see ssyncdctl data.", proof);
       pool.setAside(pool.incoming, epoch);
     }
   }
@@ -88,7 +88,7 @@ final class ZfsDeletion {
   List<String> changes(ZfsPart part) throws IOException {
     List<Mark> ours = part.ours();
     if (ours.isEmpty()) {
-      return List.of(part.name() + " is in no generation");
+      return List.of(part.name() + " is not part of any generation");
     }
     if (part.isMounted()) {
       return List.of(part.name() + " is mounted");

@@ -53,25 +53,28 @@ final class ZfsDriver implements DataDriver {
   public void check() throws IOException {
     if (Mounts.areHidden()) {
       throw DataException.refused(
-          "no other program would see what the daemon mounts: its unit needs data-zfs.conf,"
-              + " and no ReadWritePaths in another drop-in");
+          "the daemon runs in a private mount namespace, so other programs would not see its"
+              + " mounts. Install the systemd drop-in data-zfs.conf, and remove ReadWritePaths from"
+              + " other drop-ins");
     }
     String above = ZfsPool.parent(pool.live);
     for (String needed : List.of(above, ZfsPool.parent(pool.copies))) {
       if (!pool.exists(needed)) {
-        throw DataException.refused(needed + " does not exist: is its pool imported?");
+        throw DataException.refused(
+            needed + " does not exist. Check that its ZFS pool is imported");
       }
     }
     boolean made = pool.exists(pool.copies);
     if (made && !pool.get("mountpoint", pool.copies).equals("none")) {
       throw DataException.refused(
-          "copies would be mounted: zfs set mountpoint=none readonly=on " + pool.copies);
+          "the replicas must not be mounted. Run zfs set mountpoint=none readonly=on "
+              + pool.copies);
     }
     if (pool.isOpenZfs()
         && !pool.get("encryptionroot", pool.exists(pool.live) ? pool.live : above)
             .equals(pool.get("encryptionroot", made ? pool.copies : ZfsPool.parent(pool.copies)))) {
       throw DataException.refused(
-          pool.live + " and " + pool.copies + " are not below one encryption root");
+          pool.live + " and " + pool.copies + " must have the same encryption root");
     }
   }
 
@@ -221,7 +224,7 @@ final class ZfsDriver implements DataDriver {
     new ZfsMountPoints(set, pool).clear(epoch); // If that fails, the catalogue is still unchanged.
     String guid = pool.guid(pool.copy);
     if (guid == null) {
-      throw new IOException(pool.copy + " is gone");
+      throw new IOException("the replica " + pool.copy + " no longer exists");
     }
     return guid;
   }
@@ -239,7 +242,7 @@ final class ZfsDriver implements DataDriver {
       zfs.run("mount", part.name());
     }
     if (!unmounted().isEmpty()) {
-      throw new IOException("not all of " + pool.live + " is mounted");
+      throw new IOException(pool.live + " or one of its child datasets is not mounted");
     }
   }
 
@@ -303,13 +306,15 @@ final class ZfsDriver implements DataDriver {
           pool.live
               + " has "
               + parts.size()
-              + " datasets; a set has at most "
+              + " ZFS datasets, but the limit is "
               + Dataset.MOST_PARTS);
     }
     for (ZfsPart part : parts) {
       if (!part.value("type").equals("filesystem") || part.value("mountpoint").equals("legacy")) {
         throw DataException.refused(
-            part.name() + " is a volume or has mountpoint=legacy, and could not go live elsewhere");
+            part.name()
+                + " is a volume or has mountpoint=legacy, which ssyncd cannot make live on another"
+                + " member");
       }
     }
     return parts;

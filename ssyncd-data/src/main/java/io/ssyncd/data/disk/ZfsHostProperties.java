@@ -40,7 +40,8 @@ final class ZfsHostProperties {
           handOver(name, value, from, to);
         } catch (DataException e) {
           log.warn(
-              "The property {} of {} could not be given to its replacement. Set it by hand: {}",
+              "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
+                  + " property manually: {}",
               name,
               from,
               e.getMessage());
@@ -61,7 +62,8 @@ final class ZfsHostProperties {
       zfs.run("set", name + "=" + value, to);
       zfs.run("set", name + "=none", from);
     } catch (DataException e) {
-      log.debug("The pool has no room for both reservations", e);
+      log.debug(
+          "The pool lacks the free space to reserve for both the old and the new replica.", e);
       zfs.run("set", name + "=none", from);
       zfs.run("set", name + "=" + value, to);
     }

@@ -67,7 +67,10 @@ final class ZfsIntentLogs {
             DataException.Reason.FAILED,
             "cannot replay the intent log of " + part.name() + ": " + e.getMessage());
       }
-      log.debug("{} is mounted in another namespace, which replayed its log", part.name(), e);
+      log.debug(
+          "{} is mounted in another namespace, so its intent log has already been replayed.",
+          part.name(),
+          e);
       return;
     }
     unmount(point);

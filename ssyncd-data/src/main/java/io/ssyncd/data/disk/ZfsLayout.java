@@ -165,7 +165,8 @@ final class ZfsLayout {
     for (ZfsPart part : pool.tree(top.name())) {
       List<String> changes = deletion.changes(part);
       if (!changes.isEmpty()) {
-        log.warn("{} is set aside, because {}.", top.name(), String.join(", and ", changes));
+        log.warn(
+            "{} becomes a preserved copy, because {}.", top.name(), String.join(", and ", changes));
         pool.setAside(top.name(), epoch);
         return;
       }

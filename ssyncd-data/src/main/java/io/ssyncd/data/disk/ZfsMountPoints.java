@@ -80,7 +80,8 @@ final class ZfsMountPoints {
     tree.stream()
         .filter(part -> part.value("keystatus").equals("unavailable"))
         .findFirst()
-        .ifPresent(part -> obstacles.add("the key of " + part.name() + " is not loaded"));
+        .ifPresent(
+            part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
     for (Point point : exposed()) {
       if (!Files.exists(file(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
@@ -153,7 +154,10 @@ final class ZfsMountPoints {
         reasons.add("another file system with files is mounted at " + stray);
       } else if (!Files.isWritable(file(parent))
           || (Files.exists(file(Path.of(stray))) && !Files.isWritable(file(Path.of(stray))))) {
-        reasons.add("the files in " + stray + " cannot be moved: it is read-only or immutable");
+        reasons.add(
+            "the files in "
+                + stray
+                + " cannot be moved, because the directory is read-only or immutable");
       }
     }
     return reasons;

@@ -67,7 +67,10 @@ final class ZfsOffer implements Offer {
         parts.stream()
             .filter(each -> each.path().equals(request.path()))
             .findAny()
-            .orElseThrow(() -> DataException.refused("no such part was offered"));
+            .orElseThrow(
+                () ->
+                    DataException.refused(
+                        "the requested child dataset is not part of the offered generation"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
       send.add("-L"); // a copy whose large records were split could not send differences back
@@ -77,7 +80,11 @@ final class ZfsOffer implements Offer {
           bases(part)
               .filter(each -> each.guid().equals(request.base()))
               .findFirst()
-              .orElseThrow(() -> DataException.refused("no such base was offered"));
+              .orElseThrow(
+                  () ->
+                      DataException.refused(
+                          "the requested base snapshot was not offered for an incremental"
+                              + " transfer"));
       send.addAll(List.of("-i", base.name()));
     }
     send.add(part.at(name));
@@ -93,7 +100,8 @@ final class ZfsOffer implements Offer {
       throw DataException.refused(String.valueOf(e.getMessage()));
     }
     if (contents.stream().anyMatch(OTHER_KIND.asMatchPredicate())) {
-      throw DataException.refused("the resume token is of a saved or raw stream");
+      throw DataException.refused(
+          "the ZFS resume token belongs to a saved or raw stream, which ssyncd does not send");
     }
     List<String> targets =
         contents.stream()
@@ -106,7 +114,8 @@ final class ZfsOffer implements Offer {
         .flatMap(part -> part.ours().stream())
         .filter(each -> each.generation().orElseThrow().number() <= name.number())
         .noneMatch(each -> targets.equals(List.of(each.guid())))) {
-      throw DataException.refused("the resume token is of no generation of this set");
+      throw DataException.refused(
+          "the ZFS resume token does not belong to a generation of this dataset");
     }
     return List.of("send", "-t", token);
   }

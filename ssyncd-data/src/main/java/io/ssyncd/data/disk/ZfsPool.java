@@ -264,7 +264,7 @@ final class ZfsPool {
           .contains("'" + command.get(command.size() - 1) + "': dataset does not exist")) {
         throw e;
       }
-      log.trace("not there", e);
+      log.trace("The ZFS dataset does not exist.", e);
       return List.of();
     }
   }

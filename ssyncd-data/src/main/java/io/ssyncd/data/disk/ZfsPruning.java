@@ -115,7 +115,7 @@ final class ZfsPruning {
     if (proof.holds()) {
       destroyUnlessHeld(top, proof);
     } else {
-      log.warn("{} is set aside: {}.", top, proof);
+      log.warn("{} becomes a preserved copy: {}.", top, proof);
       pool.setAside(top, last.epoch());
     }
   }
@@ -156,7 +156,7 @@ final class ZfsPruning {
       if (DataException.reasonOf(e) != DataException.Reason.BUSY) {
         throw e;
       }
-      log.debug("{} stays", what, e);
+      log.debug("{} is held or in use, so it will be destroyed later.", what, e);
     }
   }
 

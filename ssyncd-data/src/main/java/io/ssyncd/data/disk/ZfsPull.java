@@ -79,7 +79,7 @@ final class ZfsPull {
         if (attempt == MAX_ATTEMPTS) {
           throw e;
         }
-        log.info("Retrying, because {}.", e.getMessage());
+        log.info("Retrying the ZFS transfer, because {}.", e.getMessage());
       }
     }
   }
@@ -100,7 +100,9 @@ final class ZfsPull {
       if (DataException.reasonOf(e) != Reason.BASE_DIFFERS || common.isEmpty()) {
         throw e;
       }
-      log.warn("somebody wrote into the copy, which is set aside: {}", e.getMessage());
+      log.warn(
+          "The ZFS replica was modified locally, so it becomes a preserved copy: {}",
+          e.getMessage());
       dropPartial(pool, epoch);
       layout.rewind(common.get().generation().orElseThrow(), epoch);
       transfer();
@@ -120,11 +122,12 @@ final class ZfsPull {
   private void checkOffer() throws IOException {
     if (!offered.stream()
         .allMatch(part -> PATH.matcher(part.path()).matches() && part.id().matches("\\d+"))) {
-      throw DataException.refused("the other member's set is not of ZFS");
+      throw DataException.refused(
+          "the dataset uses ZFS on this member, but not on the sending member");
     }
     if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsOffer.ENCRYPTED))
         && pool.get("encryption", pool.copies).equals("off")) {
-      throw DataException.refused("the set is encrypted, and " + pool.copies + " is not");
+      throw DataException.refused("the dataset is encrypted, but " + pool.copies + " is not");
     }
   }
 
@@ -134,7 +137,10 @@ final class ZfsPull {
         Offer.Request rest = new Offer.Request("", "", part.value("receive_resume_token"));
         new ZfsReceive(pool, from, rest).update(part);
       } catch (DataException e) { // of either zfs; after a broken connection it is resumed again
-        log.warn("{} is not resumed, but begun again: {}", part.name(), e.getMessage());
+        log.warn(
+            "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
+            part.name(),
+            e.getMessage());
         deletion.abortReceive(part);
       }
     }
@@ -148,7 +154,8 @@ final class ZfsPull {
       if (unfit.size() == known) {
         throw e;
       }
-      log.warn("a full copy in place of the difference: {}", e.getMessage());
+      log.warn(
+          "The incremental ZFS transfer failed. Pulling a full copy instead: {}", e.getMessage());
       transfer();
     }
   }
@@ -198,9 +205,9 @@ final class ZfsPull {
     List<String> replaced = layout.replacedCopies();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DataException.refused(
-          "no further full copy is pulled while "
+          "ssyncd does not pull another full copy while the preserved copies "
               + String.join(" and ", replaced)
-              + " are set aside. Remove them with ssyncdctl data drop");
+              + " exist. Remove them with ssyncdctl data drop");
     }
   }
 

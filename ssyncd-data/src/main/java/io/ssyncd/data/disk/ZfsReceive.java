@@ -105,10 +105,13 @@ final class ZfsReceive {
     try {
       DeletionProof proof = DeletionProof.duplicate(snapshot, pool.difference(base, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
-      log.info("Destroyed {}, which equals {} and blocked a transfer.", snapshot, base);
+      log.info(
+          "Destroyed the snapshot {}, which was identical to {} and blocked a transfer.",
+          snapshot,
+          base);
       return true;
     } catch (DataException e) {
-      log.debug("{} is kept", snapshot, e);
+      log.debug("Could not destroy the snapshot {}, so it is kept.", snapshot, e);
       if (!String.valueOf(e.getMessage()).contains("clone")) {
         obstacle = e.getMessage();
       }

@@ -81,7 +81,7 @@ final class Connection {
       all += length;
     }
     if (in.readLong() != all) {
-      throw new IOException("the answer of " + member + " is not whole");
+      throw new IOException("the response from " + member + " is incomplete");
     }
     movedNanos = System.nanoTime();
   }
@@ -116,7 +116,8 @@ final class Connection {
 
   private static int checked(int length) throws IOException {
     if (length < 0 || length > CHUNK) {
-      throw new IOException("a chunk of " + length + " bytes");
+      throw new IOException(
+          "the dataset stream has a chunk with an invalid length of " + length + " bytes");
     }
     return length;
   }

@@ -55,7 +55,7 @@ public final class MemberTls {
       shown.checkValidity(); // a session that is resumed has not
       MemberName peer = MemberName.of(shown);
       if (!peer.cluster().equals(self.cluster())) {
-        throw new IOException(peer + " is of another cluster");
+        throw new IOException(peer + " belongs to another cluster");
       }
       return new Connection(plain, socket, peer.member());
     } catch (CertificateException e) {
@@ -73,7 +73,10 @@ public final class MemberTls {
         if (context == null) {
           throw new IOException(e.getMessage(), e);
         }
-        log.warn("the present certificate stays: {}", e.getMessage());
+        log.warn(
+            "Cannot reload the TLS certificate for data.port. The current certificate stays in use:"
+                + " {}",
+            e.getMessage());
       }
     }
     return context;

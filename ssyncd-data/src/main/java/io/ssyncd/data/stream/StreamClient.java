@@ -46,7 +46,7 @@ public final class StreamClient implements AutoCloseable {
         Connection.PROMPT,
         (bytes, length) -> {
           if (answer.size() > MOST_ANSWER) {
-            throw new IOException("an answer of more than " + MOST_ANSWER + " bytes");
+            throw new IOException("the response exceeds the limit of " + MOST_ANSWER + " bytes");
           }
           answer.write(bytes, 0, length);
         });
@@ -94,7 +94,7 @@ public final class StreamClient implements AutoCloseable {
                   + " port "
                   + to.getPort()
                   + ": "
-                  + Objects.requireNonNullElse(e.getMessage(), "the connection has ended"),
+                  + Objects.requireNonNullElse(e.getMessage(), "the connection was closed"),
               e);
     }
   }
@@ -102,13 +102,14 @@ public final class StreamClient implements AutoCloseable {
   private Connection connect(Socket socket) throws IOException {
     open.add(socket);
     if (closed) {
-      throw new IOException("no longer asked");
+      throw new IOException("the transfer was cancelled");
     }
     socket.bind(from);
     socket.connect(to, CONNECT_MS);
     Connection connection = tls.open(socket, true);
     if (!connection.member().equals(member)) {
-      throw new IOException(connection.member() + " answers there");
+      throw new IOException(
+          "a different member, " + connection.member() + ", responded at that address");
     }
     return connection;
   }

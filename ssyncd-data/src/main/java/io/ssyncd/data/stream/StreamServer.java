@@ -102,13 +102,16 @@ public final class StreamServer implements AutoCloseable {
           open.put(socket, () -> System.nanoTime() - since > Connection.SILENCE.toNanos());
           start(() -> serve(socket), "data-send");
         } else {
-          log.debug("{} is not let in; it has {} connections", from, its);
+          log.debug(
+              "Rejected a connection to data.port from {}, which has {} open connections.",
+              from,
+              its);
           end(socket);
         }
       }
     } catch (IOException e) {
       if (!isClosed()) {
-        log.warn("data.port takes no connections: {}", e.toString());
+        log.warn("Cannot accept connections on data.port: {}", e.toString());
         close();
       }
     }
@@ -120,7 +123,10 @@ public final class StreamServer implements AutoCloseable {
       open.put(socket, () -> connection.isSilentFor(Connection.SILENCE));
       connection.serve(answers);
     } catch (IOException e) {
-      log.debug("{} has left: {}", socket.getInetAddress(), e.toString()); // who pulls warns
+      log.debug(
+          "The connection to data.port from {} was closed: {}",
+          socket.getInetAddress(),
+          e.toString()); // who pulls warns
     } finally {
       open.remove(socket);
     }
@@ -136,7 +142,7 @@ public final class StreamServer implements AutoCloseable {
     try {
       socket.close();
     } catch (IOException e) {
-      log.warn("{} cannot be closed", socket, e);
+      log.warn("Cannot close the socket {}.", socket, e);
     }
   }
 

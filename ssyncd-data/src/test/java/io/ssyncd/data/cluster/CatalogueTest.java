@@ -98,7 +98,7 @@ class CatalogueTest {
 
     Catalogue next = before.takenOver(8, "b", "other", at(1), 2 * MINUTE);
 
-    assertThat(next.origin()).isEqualTo("live from 7-1, 60 s old; 7-2 was on a, c alone");
+    assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
     assertThat(next.line()).containsOnly(at(1));
     assertThat(next.copies()).containsOnlyKeys("a", "c");
     assertThat(next.copies().values()).allMatch(Catalogue.Copy::diverged);

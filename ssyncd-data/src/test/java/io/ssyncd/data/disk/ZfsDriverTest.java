@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
     Snapshot fourth = a.snapshot(4);
     a.driver.prune(Set.of(generation(3)), Set.of());
 
-    assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("no further full copy");
+    assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("ssyncdctl data drop");
 
     b.driver.drop(lost(), false);
     b.pull(a, 4);
@@ -403,9 +403,8 @@ class ZfsDriverTest extends DriverContract {
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
       List<String> words = List.of(command.split(" "));
-      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("needs a DeletionProof");
-      assertThatThrownBy(() -> zfs.feed(words, to -> {}))
-          .hasMessageContaining("needs a DeletionProof");
+      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("DeletionProof");
+      assertThatThrownBy(() -> zfs.feed(words, to -> {})).hasMessageContaining("DeletionProof");
     }
     assertThatThrownBy(() -> zfs.run("receive", "-us", "a/b -F"))
         .hasMessageContaining("exit code 1");

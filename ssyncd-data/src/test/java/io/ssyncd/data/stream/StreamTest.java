@@ -79,7 +79,8 @@ class StreamTest {
     try (StreamServer server = new StreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
       assertThat(ask(server, "a", "ours")).containsExactly(1);
       assertThatThrownBy(() -> ask(server, "a", "theirs")).isInstanceOf(IOException.class);
-      assertThatThrownBy(() -> ask(server, "b", "ours")).hasMessageContaining("a answers there");
+      assertThatThrownBy(() -> ask(server, "b", "ours"))
+          .hasMessageContaining("a different member, a,");
       known.set(false);
       assertThatThrownBy(() -> ask(server, "a", "ours")).isInstanceOf(IOException.class);
     }

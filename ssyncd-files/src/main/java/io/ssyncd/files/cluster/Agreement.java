@@ -69,10 +69,11 @@ final class Agreement {
             .map(ClusterLink.Member::name)
             .toList();
     if (!differing.isEmpty()) {
-      return Setup.SELECTION
+      return "the setting "
+          + Setup.SELECTION
           + " differs on "
           + String.join(", ", differing)
-          + ": make it the same, and run ssyncdctl reload there";
+          + ". Use the same patterns on all members, then run ssyncdctl reload";
     }
     if (set.only().isEmpty()) {
       return "";
@@ -86,8 +87,9 @@ final class Agreement {
             .toList();
     return unknown.isEmpty()
         ? ""
-        : "the same only patterns have not been reported by "
+        : "the patterns of the setting 'only' are not confirmed by "
             + String.join(", ", unknown)
-            + ", where a version could delete unselected files: configure and start ssyncd there";
+            + ", so publishing could delete unselected files. Start ssyncd with the same patterns"
+            + " on every member";
   }
 }

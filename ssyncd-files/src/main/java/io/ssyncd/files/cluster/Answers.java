@@ -41,7 +41,7 @@ final class Answers {
       }
       LocalSet set = sets.get(question.set());
       if (set == null) {
-        throw new IOException("there is no set " + question.set() + " here");
+        throw new IOException("file set " + question.set() + " is not configured on this member");
       }
       return switch (question.kind()) {
         case CHUNK, WHOLE -> {
@@ -62,7 +62,8 @@ final class Answers {
         case DISMISS ->
             set.dismiss()
                 .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
-        case STATES -> throw new IllegalStateException("was answered");
+        case STATES ->
+            throw new IllegalStateException("a request for member states must be handled earlier");
       };
     } catch (IOException | RuntimeException e) {
       return CompletableFuture.failedFuture(e);
@@ -81,10 +82,14 @@ final class Answers {
   /** Contents are told to those alone that hold them by the set's configuration. */
   private byte[] contents(String from, FileSet set, Question question) throws IOException {
     if (Peers.members(shared.link(), set).stream().noneMatch(to -> to.name().equals(from))) {
-      throw new IOException(from + " does not hold the set " + set.name());
+      throw new IOException(from + " is not a member of file set " + set.name());
     }
     if (!shared.contents().names(set.name(), question.manifest(), question.hashes())) {
-      throw new IOException("no version of " + set.name() + " names " + question.hashes());
+      throw new IOException(
+          "no version of file set "
+              + set.name()
+              + " contains the requested hashes "
+              + question.hashes());
     }
     return question.kind() == Question.Kind.WHOLE
         ? whole(question.hashes())

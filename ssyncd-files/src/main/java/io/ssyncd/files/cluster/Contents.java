@@ -72,7 +72,7 @@ final class Contents {
     }
     long size = blobs.size(manifest);
     if (size < 0 || size > ManifestCodec.MAX_BYTES) {
-      throw new IOException("the manifest " + manifest + " is not here");
+      throw new IOException("the file list " + manifest + " is not stored on this member");
     }
     Manifest read = ManifestCodec.decode(blobs.read(manifest, 0, (int) size));
     return remember(manifest, read);

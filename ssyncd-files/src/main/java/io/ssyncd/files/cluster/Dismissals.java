@@ -13,7 +13,7 @@ final class Dismissals {
 
   static CompletableFuture<List<Dismissal>> run(HostSets sets, String set) {
     if (!sets.peers().setNames().contains(set)) {
-      throw new IllegalArgumentException("no member reports a set " + set);
+      throw new IllegalArgumentException("no member has a file set named " + set);
     }
     // The request goes out only after a fresh poll, so that it covers what any member shows.
     return sets.peers()
@@ -47,6 +47,8 @@ final class Dismissals {
             : sets.shared().link().ask(member.name(), request);
     return response
         .thenApply(bytes -> new Dismissal(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
-        .exceptionally(error -> new Dismissal(member.name(), reported, Shared.reason(error)));
+        .exceptionally(
+            error ->
+                new Dismissal(member.name(), reported, Shared.reasonFrom(member.name(), error)));
   }
 }

@@ -83,7 +83,11 @@ final class DisplacedCopies {
           shared.fetch().manifest(name, version.manifest(), version.author()).manifest();
       return tree.releaseCopiesIn(version.number(), manifest);
     } catch (IOException e) {
-      log.debug("{}: the copies cannot be compared with version {}", name, version.number(), e);
+      log.debug(
+          "File set {}: cannot compare the conflict copies with version {}.",
+          name,
+          version.number(),
+          e);
       return false;
     }
   }
@@ -92,7 +96,10 @@ final class DisplacedCopies {
   int dismiss() throws IOException {
     List<Displaced> dismissed = tree.displaced();
     tree.dismiss();
-    log.info("{}: an operator dismissed {} copies.", tree.set().name(), dismissed.size());
+    log.info(
+        "File set {}: an operator dismissed {} conflict copies.",
+        tree.set().name(),
+        dismissed.size());
     load();
     return dismissed.size();
   }

@@ -49,10 +49,11 @@ record DisplacedReport(int count, List<String> newest) {
 
   private static String describe(Path root, Displaced each) {
     if (each.hasCopy()) {
-      return each.path()
-          + " left the live directory because "
+      return "the edit of "
+          + each.path()
+          + " was displaced because "
           + each.reason()
-          + ". The copy is "
+          + ". The conflict copy is "
           + root
           + "/"
           + each.copy();
@@ -61,7 +62,10 @@ record DisplacedReport(int count, List<String> newest) {
         each.undone().equals(UndoneChanges.DELETED)
             ? "the deletion of " + each.path()
             : "the change of " + each.path() + " to " + each.undone();
-    return change + " was undone because " + each.reason() + ". Repeat it if it is still wanted";
+    return change
+        + " was undone because "
+        + each.reason()
+        + ". Repeat the change if you still need it";
   }
 
   private static String printable(String text) {

@@ -87,12 +87,14 @@ final class Fetch {
       } catch (InterruptedIOException e) {
         throw e;
       } catch (IOException e) {
-        said.add(member + ": " + e.getMessage());
+        said.add(member + ": " + Shared.reasonFrom(member, e));
         Collections.rotate(holders, -1);
       }
     }
     throw new IOException(
-        said.isEmpty() ? "nobody is in reach who has it" : String.join("; ", said));
+        said.isEmpty()
+            ? "no other member is reachable to fetch the files from"
+            : String.join("; ", said));
   }
 
   /** As many as come in one answer: none if the first is too large for that. */

@@ -62,7 +62,7 @@ final class HostSets implements AutoCloseable {
   /** Takes one more, before the start. */
   void add(FileSet set) {
     if (sets.containsKey(set.name())) {
-      throw new IllegalArgumentException("two sets are called " + set.name());
+      throw new IllegalArgumentException("two file sets have the name " + set.name());
     }
     sets.put(set.name(), open(set));
   }

@@ -82,7 +82,7 @@ final class LeaderLoop {
     try {
       next = loop.schedule(this::turn, pause.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
-      log.debug("this node ends", e);
+      log.debug("File set coordination stops because the daemon is stopping.", e);
     }
   }
 
@@ -94,7 +94,7 @@ final class LeaderLoop {
     try {
       loop.execute(() -> guarded(task));
     } catch (RejectedExecutionException e) {
-      log.debug("this node ends", e);
+      log.debug("File set coordination stops because the daemon is stopping.", e);
     }
   }
 
@@ -102,7 +102,7 @@ final class LeaderLoop {
     try {
       task.run();
     } catch (RuntimeException e) {
-      log.error("unexpected error", e);
+      log.error("Unexpected error while the leader was coordinating file sets.", e);
     }
   }
 
@@ -161,7 +161,10 @@ final class LeaderLoop {
   private void proposed(String name, @Nullable Throwable error) {
     proposing.remove(name);
     if (error != null) {
-      log.warn("{}: a step is not known to be made: {}", name, Shared.reason(error));
+      log.warn(
+          "File set {}: the leader could not confirm that a version's new state was committed: {}",
+          name,
+          Shared.reason(error));
     }
   }
 
@@ -174,7 +177,11 @@ final class LeaderLoop {
               .ask(member.name(), Question.reload(name, version).encode())
               .exceptionally(
                   error -> {
-                    log.debug("{} was not told to reload {}", member.name(), name, error);
+                    log.debug(
+                        "Could not send {} the request to reload file set {}.",
+                        member.name(),
+                        name,
+                        error);
                     return new byte[0];
                   });
     } else if (own != null) {
@@ -197,7 +204,7 @@ final class LeaderLoop {
             .thenAcceptAsync(index -> tidied(now), sets.disk())
             .exceptionally(
                 error -> {
-                  log.debug("old contents stay for now", error);
+                  log.debug("Cleanup of unused file contents is postponed.", error);
                   return null;
                 });
   }
@@ -213,7 +220,7 @@ final class LeaderLoop {
         run(() -> tidy(now));
       }
     } catch (IOException e) {
-      log.warn("old contents stay for now: {}", Shared.reason(e));
+      log.warn("Cleanup of unused file contents failed and will be retried: {}", Shared.reason(e));
     }
   }
 }

@@ -93,10 +93,10 @@ final class LeaderSteps {
         ? move(
             staged,
             State.DROPPED,
-            "not ready within "
+            "the version was not fetched and checked within "
                 + tuning.prepareMost().toSeconds()
-                + " s: "
-                + (waiting.isEmpty() ? "nobody" : String.join(", ", waiting)))
+                + " s by "
+                + (waiting.isEmpty() ? "any member" : String.join(", ", waiting)))
         : null;
   }
 
@@ -132,7 +132,10 @@ final class LeaderSteps {
         return move(
             live,
             State.BACK,
-            member.name() + " did not reload within " + tuning.reloadMost().toSeconds() + " s");
+            member.name()
+                + " did not reload its service within "
+                + tuning.reloadMost().toSeconds()
+                + " s");
       }
       reload.accept(member, live.number());
       return null;

@@ -128,7 +128,8 @@ final class LocalSet implements AutoCloseable {
           }
         };
     if (!request(task)) {
-      done.completeExceptionally(new IOException("too many requests wait for this set"));
+      done.completeExceptionally(
+          new IOException("too many requests are pending for this file set. Try again later"));
     }
     return done;
   }
@@ -256,12 +257,12 @@ final class LocalSet implements AutoCloseable {
       } catch (InterruptedException e) {
         ended = true;
       } catch (UncheckedIOException e) {
-        unreadable = "its files cannot be read: " + Shared.reason(e);
-        log.warn("{}: {}", name, unreadable);
+        unreadable = "the files cannot be read: " + Shared.reason(e);
+        log.warn("File set {}: {}", name, unreadable);
         state = blank();
         pauseMs = shared.tuning().retryRefused().toMillis();
       } catch (RuntimeException e) {
-        log.error("{}: unexpected error", name, e);
+        log.error("File set {}: unexpected error. The operation will be retried.", name, e);
         pauseMs = shared.tuning().retryRefused().toMillis();
       }
     }
@@ -277,7 +278,11 @@ final class LocalSet implements AutoCloseable {
     try {
       tree.observe();
     } catch (IOException | RefusedException e) {
-      log.debug("{}: unsettled edits cannot be read. The next scan reports why.", name, e);
+      log.debug(
+          "File set {}: cannot read files that are still changing. The next scan reports the"
+              + " cause.",
+          name,
+          e);
     }
     observeNanos = began + OBSERVE_SHARE * (System.nanoTime() - began);
   }
@@ -311,14 +316,14 @@ final class LocalSet implements AutoCloseable {
       gone = e instanceof RefusedException no && no.reason() == RefusedException.Reason.SHRUNK;
       unreadable =
           (e instanceof IOException || gone
-                  ? "its files cannot be read: "
-                  : "nothing is published: ")
+                  ? "the files cannot be read: "
+                  : "edits cannot be published: ")
               + Shared.reason(e);
       if (all) { // who waits for it is told why
         read = null;
         readMs = now;
       }
-      log.warn("{}: {}", name, unreadable);
+      log.warn("File set {}: {}", name, unreadable);
     }
   }
 
@@ -334,7 +339,11 @@ final class LocalSet implements AutoCloseable {
         whole = shared.fetch().manifest(name, its, "").digest().equals(digest);
         compared = true;
       } catch (IOException e) {
-        log.debug("{}: nobody has the manifest of version {}", name, looked, e);
+        log.debug(
+            "File set {}: cannot fetch the file list of version {} from any member.",
+            name,
+            looked,
+            e);
       }
     }
   }

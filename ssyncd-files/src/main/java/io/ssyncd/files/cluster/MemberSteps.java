@@ -162,17 +162,17 @@ final class MemberSteps {
         ? ""
         : "version "
             + live.number()
-            + " was taken back, and there is none before it: its files stay, and what they"
-            + " replaced is in "
+            + " failed to reload, but there is no earlier version to roll back to. Its files stay"
+            + " in place, and the files that they replaced are in "
             + tree.set().path().resolve(".ssyncd/aside");
   }
 
   private void stuckWith(long version, Duration pause, Exception why) {
     stuck = version;
     againNanos = System.nanoTime() + pause.toNanos();
-    String text = "version " + version + " is not taken: " + Shared.reason(why);
+    String text = "version " + version + " cannot be applied: " + Shared.reason(why);
     if (!text.equals(behind)) {
-      log.warn("{}: {}", name, text);
+      log.warn("File set {}: {}", name, text);
     }
     behind = text;
   }
@@ -221,7 +221,7 @@ final class MemberSteps {
     } catch (IOException e) {
       preparation.reset(); // what was staged may be damaged
       if (++failures >= MOST_FAILURES) {
-        String why = "its files cannot be put in their place: " + Shared.reason(e);
+        String why = "the new files cannot be moved into place: " + Shared.reason(e);
         reloaded = Progress.refused(next.number(), why);
         failures = 0;
       }
@@ -306,7 +306,8 @@ final class MemberSteps {
   private void reloadWithoutEdits(SetVersion current, Cause cause, Exception why)
       throws IOException, RefusedException {
     log.warn(
-        "{}: version {} cannot be reloaded with the local edits, so they are set aside: {}",
+        "File set {}: version {} cannot be reloaded together with the local edits, so the edits"
+            + " become conflict copies: {}",
         name,
         current.number(),
         Shared.reason(why));
@@ -334,6 +335,7 @@ final class MemberSteps {
         return each;
       }
     }
-    throw new IOException("this host has no version of " + name + " whole");
+    throw new IOException(
+        "this member has no complete version of file set " + name + " to restore");
   }
 }

@@ -35,7 +35,7 @@ abstract class OperatorSets implements FileSets {
   final HostSets started() {
     HostSets now = host();
     if (now == null) {
-      throw new IllegalStateException("the node was not started");
+      throw new IllegalStateException("file set replication has not started yet");
     }
     return now;
   }
@@ -47,7 +47,7 @@ abstract class OperatorSets implements FileSets {
   private LocalSet find(String set) {
     LocalSet found = started().find(set);
     if (found == null) {
-      throw new IllegalArgumentException("this host has no set " + set);
+      throw new IllegalArgumentException("this member has no file set named " + set);
     }
     return found;
   }
@@ -73,7 +73,13 @@ abstract class OperatorSets implements FileSets {
       ClusterLink.Member member, @Nullable MemberState its, long current) {
     if (its == null) {
       return new SetStatus.MemberTree(
-          member.name(), member.reachable(), 0, null, false, 0, "has not told that it has it");
+          member.name(),
+          member.reachable(),
+          0,
+          null,
+          false,
+          0,
+          "the member has not reported the state of this file set");
     }
     boolean holds = its.whole() && its.live() == current;
     boolean equal = holds && its.reloaded().is(current, Progress.State.READY);
@@ -81,10 +87,12 @@ abstract class OperatorSets implements FileSets {
     if (!equal && text.isEmpty()) {
       text =
           holds
-              ? "has not reloaded yet"
+              ? "the service has not reloaded the live version yet"
               : its.live() == current && current != 0
-                  ? "was edited"
-                  : current == 0 ? "has no version yet" : "does not hold the live version yet";
+                  ? "the files have unpublished edits"
+                  : current == 0
+                      ? "no version has been published yet"
+                      : "the live version has not been applied yet";
     }
     return new SetStatus.MemberTree(
         member.name(), member.reachable(), its.live(), its.digest(), equal, its.readMs(), text);
@@ -110,7 +118,7 @@ abstract class OperatorSets implements FileSets {
       String set, Optional<Path> from, String note, boolean dryRun, boolean force) {
     if (note.length() > Step.MAX_TEXT) {
       throw new IllegalArgumentException(
-          "a note of " + note.length() + " characters; the most are " + Step.MAX_TEXT);
+          "the note has " + note.length() + " characters, but the limit is " + Step.MAX_TEXT);
     }
     LocalSet local = find(set);
     String why = dryRun ? Step.cut(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
@@ -132,7 +140,7 @@ abstract class OperatorSets implements FileSets {
       return CompletableFuture.completedFuture(version);
     }
     String outcome =
-        dryRun ? "a version would go live" : "version " + version.number() + " is live";
+        dryRun ? "a new version would go live" : "version " + version.number() + " is live";
     return CompletableFuture.failedFuture(
         Withheld.refusal(outcome + ", but without some files: ", omitted));
   }
@@ -199,7 +207,8 @@ abstract class OperatorSets implements FileSets {
     if (!local.request(task)) {
       done.completeExceptionally(
           new RefusedException(
-              RefusedException.Reason.BUSY, "too many wait for this set: try again later"));
+              RefusedException.Reason.BUSY,
+              "too many requests are pending for this file set. Try again later"));
     }
   }
 
@@ -221,7 +230,8 @@ abstract class OperatorSets implements FileSets {
     SetVersion version =
         of.matches("[0-9]{1,18}") ? shared().table().of(set).of(Long.parseLong(of)) : null;
     if (version == null) {
-      throw new IllegalArgumentException(of + " is no version and no member of the set " + set);
+      throw new IllegalArgumentException(
+          of + " is neither a version nor a member of file set " + set);
     }
     return on(
         local,
@@ -232,7 +242,8 @@ abstract class OperatorSets implements FileSets {
     MemberState state = started().peers().state(member, set);
     if (state == null || state.read() == null) {
       String why = state == null ? "" : state.text();
-      throw new IOException(member.name() + ": " + (why.isEmpty() ? "not in reach" : why));
+      throw new IOException(
+          member.name() + ": " + (why.isEmpty() ? "the member is unreachable" : why));
     }
     return shared().fetch().manifest(set, state.read(), member.name()).manifest();
   }
@@ -248,7 +259,7 @@ abstract class OperatorSets implements FileSets {
         return shared().contents().blobs().read(hash, 0, most);
       }
     }
-    throw new IOException("no version of " + set + " has " + hash);
+    throw new IOException("no version of file set " + set + " contains a file with hash " + hash);
   }
 
   @Override

@@ -94,7 +94,7 @@ final class Peers {
         .thenAccept(answer -> hear(member, answer, notice))
         .exceptionally(
             error -> {
-              log.debug("{} does not tell how its files are", member, error);
+              log.debug("Could not get the state of the file sets from {}.", member, error);
               return null;
             });
   }
@@ -111,7 +111,10 @@ final class Peers {
       heard.put(member, new Heard(MemberState.decode(answer), System.nanoTime(), notice));
       news.run();
     } catch (IOException e) {
-      log.warn("{} tells how its files are in a way that this release cannot read", member, e);
+      log.warn(
+          "{} reported the state of its file sets in a format that this release cannot read.",
+          member,
+          e);
     }
   }
 

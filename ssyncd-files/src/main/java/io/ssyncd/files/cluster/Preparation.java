@@ -78,7 +78,7 @@ final class Preparation {
       if (version.state() == State.STAGED
           && proposals.isWithdrawn(shared.table().of(name), version)) {
         throw new RefusedException(
-            RefusedException.Reason.CONFLICT, "it was undone by files restore --last-known");
+            RefusedException.Reason.CONFLICT, "files restore --last-known cancelled this version");
       }
       stage(number, shared.contents().adding(() -> fetch(version, keepOutgoing)));
       accepted = number;
@@ -130,7 +130,7 @@ final class Preparation {
     } catch (IOException e) {
       if (++writeFailures >= MAX_WRITE_FAILURES) {
         writeFailures = 0;
-        String why = "its files cannot be written: " + Shared.reason(e);
+        String why = "the new files cannot be written: " + Shared.reason(e);
         if (accepted == number) {
           onAcceptedVersionFailed.accept(Progress.refused(number, why));
         }

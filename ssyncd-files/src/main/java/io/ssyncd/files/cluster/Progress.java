@@ -52,7 +52,8 @@ record Progress(long version, State state, int done, String why) {
     long version = in.readLong();
     int state = in.readUnsignedByte();
     if (state >= State.values().length) {
-      throw new IOException("a progress of " + state);
+      throw new IOException(
+          "a member reported its file set progress with the unknown state code " + state);
     }
     return new Progress(version, State.values()[state], in.readInt(), in.readUTF());
   }

@@ -138,7 +138,11 @@ final class Publishing {
       SetVersion old = number == 0 ? beforeCurrent(now) : now.of(number);
       if (old == null) {
         throw new IllegalArgumentException(
-            number == 0 ? "there is no version before this one" : "there is no version " + number);
+            number == 0
+                ? "there is no earlier version to restore"
+                : "version "
+                    + number
+                    + " is not in the history. Run ssyncdctl files history to list the versions");
       }
       // Others will ask this host first.
       shared
@@ -153,7 +157,7 @@ final class Publishing {
               });
       ownVersions.proposing(now.newest(), old.manifest(), false);
       proposals.add(now.newest(), old.manifest(), false);
-      propose(now, old.manifest(), "version " + old.number() + " again", false, again, done);
+      propose(now, old.manifest(), "restored from version " + old.number(), false, again, done);
     } catch (RefusedException e) {
       refused(e, done);
     } catch (IOException | RuntimeException e) {
@@ -198,7 +202,9 @@ final class Publishing {
     if (now.currentNumber() != 0 && !hasHeld(now)) {
       throw new RefusedException(
           Reason.CONFLICT,
-          "this host does not hold version " + now.currentNumber() + " yet, the current one");
+          "this member has not applied the current version ("
+              + now.currentNumber()
+              + ") yet, so it cannot publish");
     }
     return now;
   }
@@ -218,7 +224,11 @@ final class Publishing {
       throws RefusedException {
     if (!first.author().equals(shared.self()) && first.number() != tree.live()) {
       throw new RefusedException(
-          Reason.CONFLICT, "version " + first.number() + " of " + first.author() + " came first");
+          Reason.CONFLICT,
+          first.author()
+              + " published version "
+              + first.number()
+              + " first. Try again when that version is live");
     }
     waiting.add(new Waiting(first.number(), again, done));
   }
@@ -259,7 +269,7 @@ final class Publishing {
       done.completeExceptionally(
           new RefusedException(
               Reason.BOUND,
-              "the cluster holds versions of " + VersionTable.MOST_SETS + " sets already"));
+              "the cluster has reached its limit of " + VersionTable.MOST_SETS + " file sets"));
     } else if (committed.outcome() == Outcome.CONFLICT) {
       try {
         yieldTo(next, again, done);
@@ -293,7 +303,8 @@ final class Publishing {
               Reason.CONFLICT,
               "version "
                   + before.number()
-                  + " was rolled back meanwhile, and later edits of its files were set aside: "
+                  + " was rolled back, and later edits of its files became conflict copies. Cause"
+                  + " of the rollback: "
                   + before.why()),
           next.done());
     } else {
@@ -305,7 +316,10 @@ final class Publishing {
     if (version == null) {
       awaited.remove(done);
       done.completeExceptionally(
-          new LogUnavailableException("nobody remembers what became of version " + its.number()));
+          new LogUnavailableException(
+              "the outcome of version "
+                  + its.number()
+                  + " is unknown, because the version is no longer in the history"));
     } else if (version.state() != State.STAGED && version.state() != State.LIVE) {
       awaited.remove(done);
       if (version.state() == State.PROVEN) {

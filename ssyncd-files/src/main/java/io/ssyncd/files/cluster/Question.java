@@ -100,7 +100,7 @@ record Question(Kind kind, String set, long number, Hash manifest, List<Hash> ha
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(question));
     int kind = in.readUnsignedByte();
     if (kind >= Kind.values().length) {
-      throw new IOException("a question of kind " + kind + ", which this release does not know");
+      throw new IOException("this release does not support file set requests of type " + kind);
     }
     String set = in.readUTF();
     long number = in.readLong();

@@ -52,7 +52,10 @@ final class Readings {
     if (System.nanoTime() - untilNanos > 0) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
-              member.name() + " has not read its files within " + MOST.toSeconds() + " s"));
+              member.name()
+                  + " did not finish reading its files within "
+                  + MOST.toSeconds()
+                  + " s"));
     }
     sets.peers().poll(true);
     long pause = sets.shared().tuning().tick().toMillis();

@@ -45,7 +45,7 @@ final class SetMemory {
       try (InputStream in = Files.newInputStream(file)) {
         lines.load(in);
       } catch (IOException | IllegalArgumentException e) {
-        log.warn("{} cannot be read: begun anew", file, e);
+        log.warn("Cannot read the file set state in {}. Continuing with an empty state.", file, e);
         lines = new Properties();
       }
     }
@@ -105,7 +105,7 @@ final class SetMemory {
                 Long.parseLong(words[at]), Long.parseLong(words[at + 1]), manifest));
       }
     } catch (IllegalArgumentException e) {
-      log.warn("{} has a damaged list of proposals, which is ignored.", file, e);
+      log.warn("Ignoring the damaged list of proposed versions in {}.", file, e);
       lines.remove(PROPOSALS);
       return List.of();
     }
@@ -146,7 +146,11 @@ final class SetMemory {
     try {
       return Long.parseLong(lines.getProperty(name, "0"));
     } catch (NumberFormatException e) {
-      log.warn("{} says {} of {}", file, lines.getProperty(name), name);
+      log.warn(
+          "The state file {} has the invalid value {} for {}. The value is ignored.",
+          file,
+          lines.getProperty(name),
+          name);
       return 0;
     }
   }

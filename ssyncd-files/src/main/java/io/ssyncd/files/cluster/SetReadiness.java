@@ -51,7 +51,9 @@ final class SetReadiness {
       subjects.put("files " + local.name(), found);
     }
     for (String name : forgottenSets()) {
-      subjects.put("files " + name, Readiness.notReady("it is not in this member's files.sets"));
+      subjects.put(
+          "files " + name,
+          Readiness.notReady("the file set is missing from files.sets on this member"));
     }
     return subjects;
   }
@@ -75,23 +77,24 @@ final class SetReadiness {
     if (!local.unreadable().isEmpty()) {
       return Readiness.notReady(
           local.isGone()
-              ? "its directory is missing"
-              : "its files cannot be read, or break a limit of file sets");
+              ? "the file set's directory is missing"
+              : "the files cannot be read, or exceed a file set limit");
     }
     if (state.live() != current) {
       return !state.isBlocked()
           ? Readiness.catchingUp("version " + current + " is being applied", 0, Duration.ZERO)
           : Readiness.notReady(
-              "it cannot apply version " + current + "; see ssyncdctl files status");
+              "version " + current + " cannot be applied; see ssyncdctl files status");
     }
     if (state.reloaded().is(current, Progress.State.REFUSED)) {
-      return Readiness.notReady("its service failed to reload version " + current);
+      return Readiness.notReady("the service failed to reload version " + current);
     }
     if (local.edits().reason() == RefusedException.Reason.SHRUNK) {
-      return Readiness.notReady("many of its files were deleted");
+      return Readiness.notReady("more than half of the files were deleted");
     }
     return state.whole() || state.digest() == null
         ? Readiness.READY
-        : Readiness.notReady("its files have edits that are not published").asDeliberate();
+        : Readiness.notReady("some local files are not replicated; sessions are not affected")
+            .asDeliberate();
   }
 }

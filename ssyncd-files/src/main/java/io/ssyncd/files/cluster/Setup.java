@@ -59,7 +59,7 @@ record Setup(List<Integer> values, String directory) {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
       return new Setup(values, host + Files.getAttribute(path, "fileKey"));
     } catch (IOException e) {
-      log.debug("whether another member uses {} too cannot be told", path, e);
+      log.debug("Cannot determine whether another member shares the directory {}.", path, e);
       return new Setup(values, "");
     }
   }

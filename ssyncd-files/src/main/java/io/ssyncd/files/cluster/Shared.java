@@ -3,12 +3,18 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,11 +47,11 @@ record Shared(
       return answer.get(MOST_SECONDS, TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new InterruptedIOException("this node ends");
+      throw new InterruptedIOException("the daemon is stopping");
     } catch (ExecutionException e) {
       throw new IOException(reason(e), e);
     } catch (TimeoutException e) {
-      throw new IOException("no answer within " + MOST_SECONDS + " s", e);
+      throw new IOException("the request timed out after " + MOST_SECONDS + " s", e);
     }
   }
 
@@ -56,13 +62,43 @@ record Shared(
         && (error instanceof CompletionException || error instanceof ExecutionException)) {
       return cause;
     }
-    return error == null ? new IllegalStateException("failed without a reason") : error;
+    return error == null
+        ? new IllegalStateException("the operation failed for an unknown reason")
+        : error;
   }
 
   /** The same in words. */
   static String reason(@Nullable Throwable error) {
     Throwable cause = cause(error);
-    boolean pathAlone = cause instanceof FileSystemException of && of.getReason() == null;
-    return cause.getMessage() == null || pathAlone ? cause.toString() : cause.getMessage();
+    if (cause instanceof FileSystemException failure && failure.getReason() == null) {
+      return failure.getMessage() + ": " + describe(failure);
+    }
+    return cause.getMessage() == null ? cause.toString() : cause.getMessage();
+  }
+
+  /**
+   * Returns why a request to {@code member} failed, for a message that already names the member.
+   * Removes the transport's prefixes and the exception class names that older releases send.
+   */
+  static String reasonFrom(String member, @Nullable Throwable error) {
+    String name = Pattern.quote(member);
+    String prefix = name + "( failed)?|the request failed on " + name + "|java\\.[\\w.]+Exception";
+    return reason(error).replaceFirst("^((" + prefix + "): )+", "");
+  }
+
+  /** The JDK reports these errors by the exception's class, with only the path as the message. */
+  private static String describe(FileSystemException failure) {
+    if (failure instanceof NoSuchFileException) {
+      return "no such file or directory";
+    } else if (failure instanceof AccessDeniedException) {
+      return "permission denied";
+    } else if (failure instanceof FileAlreadyExistsException) {
+      return "the file already exists";
+    } else if (failure instanceof DirectoryNotEmptyException) {
+      return "the directory is not empty";
+    } else if (failure instanceof NotDirectoryException) {
+      return "not a directory";
+    }
+    return failure.getClass().getSimpleName();
   }
 }

@@ -61,12 +61,18 @@ sealed interface Step {
       String what =
           switch (to) {
             case LIVE -> "goes live";
-            case PROVEN -> "was taken by all";
-            case BACK -> "is taken back";
-            case DROPPED -> "is dropped";
+            case PROVEN -> "was reloaded by all reachable members";
+            case BACK -> "is rolled back";
+            case DROPPED -> "is discarded";
             case STAGED -> "is staged";
           };
-      return set + ": version " + version + " " + what + (why.isEmpty() ? "" : ": " + why);
+      return "file set "
+          + set
+          + ": version "
+          + version
+          + " "
+          + what
+          + (why.isEmpty() ? "" : ": " + why);
     }
   }
 
@@ -108,10 +114,13 @@ sealed interface Step {
     int format = in.readUnsignedByte();
     if (format > FORMAT) {
       throw new IllegalStateException(
-          "an entry of file sets in format " + format + "; this release reads " + FORMAT);
+          "a file set log entry has format "
+              + format
+              + ", but this release reads only format "
+              + FORMAT);
     }
     if (format < 1) {
-      throw new IOException("an entry in format " + format);
+      throw new IOException("a file set log entry has the invalid format " + format);
     }
     int type = in.readUnsignedByte();
     String set = in.readUTF();
@@ -127,10 +136,11 @@ sealed interface Step {
                   in.readUnsignedByte(),
                   in.readBoolean());
           case 2 -> new Move(set, in.readLong(), state(in), in.readUTF());
-          default -> throw new IOException("a step of type " + type);
+          default -> throw new IOException("a file set log entry has the unknown type " + type);
         };
     if (in.available() > 0) {
-      throw new IOException("a step with " + in.available() + " bytes too many");
+      throw new IOException(
+          "a file set log entry is corrupt: it has " + in.available() + " trailing bytes");
     }
     return step;
   }
@@ -144,7 +154,7 @@ sealed interface Step {
   static SetVersion.State state(DataInputStream in) throws IOException {
     int code = in.readUnsignedByte();
     if (code < 1 || code > SetVersion.State.values().length) {
-      throw new IOException("a version in state " + code);
+      throw new IOException("a file set version has the unknown state code " + code);
     }
     return SetVersion.State.values()[code - 1];
   }

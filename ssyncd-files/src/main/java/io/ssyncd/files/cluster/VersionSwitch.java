@@ -56,7 +56,7 @@ final class VersionSwitch {
     switching.lock();
     try {
       if (Thread.currentThread().isInterrupted()) {
-        throw new InterruptedIOException("this node ends");
+        throw new InterruptedIOException("the daemon is stopping");
       }
       switchNow(next, cause);
     } finally {
@@ -124,9 +124,14 @@ final class VersionSwitch {
     proposals.clear();
     contents.pin(name, "held", next.manifest());
     contents.unpin(name, "read");
-    log.info("{}: version {} of {} is live", name, next.number(), next.author());
+    log.info(
+        "File set {}: version {}, published by {}, is live.", name, next.number(), next.author());
     if (aside) {
-      log.warn("{}: what was edited here is put aside for version {}", name, next.number());
+      log.warn(
+          "File set {}: version {} displaced local edits. They are saved as conflict copies in"
+              + " .ssyncd/aside.",
+          name,
+          next.number());
       shared.counters().add("aside", 1);
     }
   }
@@ -172,7 +177,7 @@ final class VersionSwitch {
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException | RefusedException e) {
-      log.debug("{}: the directory cannot be compared with version {}", name, base, e);
+      log.debug("File set {}: cannot compare the directory with version {}.", name, base, e);
       return true;
     }
   }

@@ -123,7 +123,10 @@ final class VersionTable implements StateMachine {
     int format = in.readUnsignedByte();
     if (format != Step.FORMAT) {
       throw new IOException(
-          "file sets in format " + format + "; this release reads " + Step.FORMAT);
+          "the Raft snapshot stores file sets in format "
+              + format
+              + ", but this release reads only format "
+              + Step.FORMAT);
     }
     SortedMap<String, Versions> read = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {

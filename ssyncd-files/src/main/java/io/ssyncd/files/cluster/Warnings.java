@@ -50,7 +50,7 @@ final class Warnings {
         all.addAll(displaced(set, member.name(), state.displaced()));
         if (!member.self() && member.reachable() && !state.withheld().isEmpty()) {
           String text =
-              "some files of "
+              "some files on "
                   + member.name()
                   + " are not replicated: "
                   + state.withheld().replaceAll("\\p{Cc}", "?");
@@ -65,7 +65,7 @@ final class Warnings {
           warning(
               WarningCatalogue.FILES_NOT_STARTED,
               set,
-              "it has no version yet, so none of its files are replicated"));
+              "no version has been published yet, so no files are replicated"));
     }
     return all;
   }
@@ -75,7 +75,7 @@ final class Warnings {
     if (report.count() > lines.size()) {
       lines.add(
           (report.count() - lines.size())
-              + " older edits were also displaced. Their copies are below .ssyncd/aside");
+              + " older edits were also displaced. Their conflict copies are in .ssyncd/aside");
     }
     return lines.stream()
         .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
@@ -106,32 +106,34 @@ final class Warnings {
     List<ClusterLink.Member> members = Peers.members(sets.shared().link(), set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
-    withoutFiles().forEach(member -> others.put(member, "has no section files"));
+    withoutFiles()
+        .forEach(member -> others.put(member, "has no files section in its configuration"));
     for (ClusterLink.Member member : members) {
       MemberState state = sets.peers().state(member, set.name());
       if (state == null) {
         if (sets.peers().isHeard(member)) {
-          others.put(member.name(), "has no such set");
+          others.put(member.name(), "does not have this file set in its configuration");
         }
         continue;
       }
       Setup own = local.state().setup();
       List<String> keys = own.differences(state.setup());
       if (!member.self() && own.sharesDirectoryWith(state.setup())) {
-        others.put(member.name(), "uses the very same directory, which is no second copy");
+        others.put(
+            member.name(), "shares one directory with this member, so it holds no separate copy");
       } else if (!keys.isEmpty()) {
-        others.put(member.name(), "differs in " + String.join(", ", keys));
+        others.put(member.name(), "has a different setting for " + String.join(", ", keys));
       }
       if (current != null && state.live() == current.number()) {
         copies.add(member.name());
         if (state.reloaded().is(current.number(), Progress.State.REFUSED)) {
           addBehind(
               member,
-              " holds the current version, and its service could not read it: "
+              " has the current version, but its service failed to reload: "
                   + state.reloaded().why());
         }
       } else if (current != null && state.isBlocked()) {
-        addBehind(member, " does not hold the current version: " + state.text());
+        addBehind(member, " does not have the current version: " + state.text());
       } else if (state.live() != 0 && state.isBlocked()) {
         addBehind(member, ": " + state.text());
       }
@@ -148,7 +150,9 @@ final class Warnings {
     if (proven && members.size() > 1 && copies.size() == 1) {
       add(
           WarningCatalogue.FILES_ONE_COPY,
-          copies.get(0) + " alone holds the current version: bring another member back");
+          "only "
+              + copies.get(0)
+              + " has the current version. Bring another member of the file set back online");
     }
   }
 
@@ -167,21 +171,21 @@ final class Warnings {
     if (!aside.isEmpty()) {
       add(
           WarningCatalogue.FILES_ASIDE,
-          "this host keeps copies of edits that left the live directory in "
+          "this member keeps conflict copies of displaced edits in "
               + aside.get(0)
-              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " more beside it" : ""));
+              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " other directories" : ""));
     }
     if (!local.tree().isWatched() && !local.isGone()) {
       add(
           WarningCatalogue.FILES_UNWATCHED,
-          "the kernel has no watches left, so changes are found later: raise"
+          "the inotify watch limit is reached, so edits are detected late. Raise"
               + " fs.inotify.max_user_watches");
     }
     List<Withheld> withheld = local.tree().withheld();
     if (!withheld.isEmpty()) {
       add(
           WarningCatalogue.FILES_WITHHELD,
-          "some files of this host are not replicated: " + Withheld.describe(withheld));
+          "some files on this member are not replicated: " + Withheld.describe(withheld));
     }
     String unpublished = local.edits().problem();
     if (!local.unreadable().isEmpty()) {

@@ -54,12 +54,17 @@ final class WayBack {
         contents.blobs().doubt(contents.load(live).contents().stream().filter(doubted).toList());
       }
       if (!contents.isWhole(live)) {
-        log.debug("{}: the live version is kept anew", name);
+        log.debug(
+            "File set {}: rebuilding the stored copy of the live version from the live files.",
+            name);
         Hash unused = contents.keep(name, "held", tree::keepLive);
       }
     } catch (IOException | RefusedException e) {
       againNanos = System.nanoTime() + pause.toNanos();
-      log.warn("{}: the live version is not kept, for a way back: {}", name, Shared.reason(e));
+      log.warn(
+          "File set {}: cannot store a copy of the live version, so a rollback may fail: {}",
+          name,
+          Shared.reason(e));
     }
   }
 }

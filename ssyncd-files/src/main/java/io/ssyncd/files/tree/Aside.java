@@ -194,7 +194,10 @@ final class Aside {
     records.remove(redone);
     records.remove(redundant);
     for (Displaced each : redundant) {
-      log.info("{} is in version {}, so its copy is deleted.", each.path(), version);
+      log.info(
+          "The displaced edit of {} is now part of version {}, so its conflict copy is deleted.",
+          each.path(),
+          version);
       deleteWithEmptyParents(root.resolve(each.copy()));
     }
     return complete;
@@ -240,10 +243,11 @@ final class Aside {
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
       throw new RefusedException(
           RefusedException.Reason.BOUND,
-          copies.size()
-              + " undismissed copies with "
+          "this member has reached its limit for conflict copies ("
+              + copies.size()
+              + " copies, "
               + (bytes >> 20)
-              + " MiB have reached the limit. Review "
+              + " MiB). Review "
               + all
               + ", then run ssyncdctl files dismiss");
     }
@@ -276,7 +280,10 @@ final class Aside {
     List<Path> found = list().stream().filter(each -> !reported.contains(version(each))).toList();
     for (Path each : found.subList(Math.min(most, found.size()), found.size())) {
       steps.next("forget " + each.getFileName());
-      log.warn("{} is deleted: more was put aside since than versions are kept", each);
+      log.warn(
+          "Deleting the old conflict copies in {}, because there are more such directories than the"
+              + " file set's keep setting allows.",
+          each);
       StagedTree.deleteAll(each);
     }
   }

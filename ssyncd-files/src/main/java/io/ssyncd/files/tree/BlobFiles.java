@@ -59,7 +59,11 @@ final class BlobFiles {
     list();
     Place place = places.get(hash);
     if (place != null && unread.contains(hash) && !place.holds(hash)) {
-      log.warn("{} in {} is damaged, and fetched anew where it is needed", hash, place.file());
+      log.warn(
+          "The stored file content {} in {} is damaged. It will be fetched again when it is"
+              + " needed.",
+          hash,
+          place.file());
       places.remove(hash);
       place = null;
     }
@@ -71,7 +75,8 @@ final class BlobFiles {
   synchronized InputStream open(Hash hash, long offset) throws IOException {
     Place place = find(hash);
     if (place == null) {
-      throw new NoSuchFileException(directory.toString(), null, "it has not " + hash);
+      throw new NoSuchFileException(
+          directory.toString(), null, "no stored file content has the hash " + hash);
     }
     return place.open(offset);
   }
@@ -104,7 +109,7 @@ final class BlobFiles {
       }
       known.add(file);
     } catch (IOException e) {
-      log.warn("{} cannot be read: {}", file, e.toString());
+      log.warn("Cannot read the stored file contents in {}: {}", file, e.toString());
     }
   }
 

@@ -40,7 +40,7 @@ final class Collector {
           lacks
               + " of "
               + had.size()
-              + " files are missing. Bring them back with files restore --last-known, or delete"
+              + " files are missing. Restore them with files restore --last-known, or delete"
               + " them on all members with files write --force");
     }
   }
@@ -74,7 +74,7 @@ final class Collector {
   }
 
   static RefusedException changedWhileRead(String path) {
-    return new RefusedException(Reason.BUSY, path + " was changed while it was read");
+    return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
   }
 
   /** Keeps what a tree still has of a version. */

@@ -44,7 +44,7 @@ public final class DiskBlobs implements Blobs {
     private static final long serialVersionUID = 1;
 
     OtherContentsException(Hash promised) {
-      super("what came is not " + promised);
+      super("the received file content does not match the expected hash " + promised);
     }
   }
 
@@ -88,7 +88,7 @@ public final class DiskBlobs implements Blobs {
     try {
       return files.find(hash);
     } catch (IOException e) {
-      log.warn("{} cannot be read in {}: {}", hash, directory, e.toString());
+      log.warn("Cannot read the stored file content {} in {}: {}", hash, directory, e.toString());
       return null;
     }
   }
@@ -153,7 +153,8 @@ public final class DiskBlobs implements Blobs {
     for (int read = from.read(piece); read >= 0; read = from.read(piece)) {
       length += read;
       if (length > ManifestCodec.MAX_BYTES) {
-        throw new IOException(promised + " is larger than anything of a file set");
+        throw new IOException(
+            "the received file content " + promised + " exceeds the size limit for file sets");
       }
       requireRoom(read);
       digest.update(piece, 0, read);
@@ -181,7 +182,11 @@ public final class DiskBlobs implements Blobs {
   }
 
   private String tooFull() {
-    return "the disk of " + directory + " would have less than " + leastFree + " bytes left";
+    return "the disk of "
+        + directory
+        + " would have less than "
+        + leastFree
+        + " bytes of free space";
   }
 
   /** Looks whether a tree can be written once more, where that is on the same disk. */

@@ -298,7 +298,10 @@ public final class DiskTree implements LocalTree {
       try {
         switching.end();
       } catch (IOException e) {
-        log.warn("{}: an interrupted switch cannot be completed: {}", set.name(), e.toString());
+        log.warn(
+            "File set {}: cannot complete the interrupted installation of a version: {}",
+            set.name(),
+            e.toString());
       }
     }
     return marks.live().version();
@@ -337,7 +340,9 @@ public final class DiskTree implements LocalTree {
         }
         if (checks == MAX_CHECKS) {
           log.warn(
-              "{}: files changed during every check, and are reloaded as they are.", set.name());
+              "File set {}: files changed during every run of the check command. The service"
+                  + " reloads them without a final check.",
+              set.name());
           return;
         }
         check(snapshots.storeWithWithheld(snapshot, now, marks.live()));
@@ -351,7 +356,9 @@ public final class DiskTree implements LocalTree {
         throw new EditsRefusedException(e);
       }
       log.debug(
-          "{}: the edits cannot be published, but no check forbids the reload", set.name(), e);
+          "File set {}: the local edits cannot be published, but they do not block the reload.",
+          set.name(),
+          e);
     }
   }
 

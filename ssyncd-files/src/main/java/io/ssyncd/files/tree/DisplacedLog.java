@@ -134,7 +134,8 @@ final class DisplacedLog {
       }
     } catch (IOException | IllegalArgumentException e) {
       log.warn(
-          "{} is damaged ({}). Some copies in the directory aside next to it may not be reported.",
+          "The list of conflict copies {} is damaged ({}). Some copies in .ssyncd/aside may not be"
+              + " reported.",
           file,
           e.toString());
     }

@@ -48,7 +48,11 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
       Manifest manifest = ManifestCodec.decode(in.readAllBytes());
       return Optional.of(new Mark(version, abandoned, manifest));
     } catch (IOException e) {
-      log.warn("{} is damaged ({}): this host is filled anew", file, e.toString());
+      log.warn(
+          "The file set's version marker {} is damaged ({}). This member will install the live"
+              + " version again.",
+          file,
+          e.toString());
       return Optional.empty();
     }
   }

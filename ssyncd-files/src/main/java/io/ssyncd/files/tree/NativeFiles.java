@@ -102,8 +102,8 @@ final class NativeFiles {
     int error = error();
     if (error != Errno.ENOENT.intValue() && !SAID.getAndSet(true)) {
       log.warn(
-          "{}: whether somebody writes to it cannot be told ({}), so half-written files may be"
-              + " taken; that needs CAP_LEASE, and a local disk",
+          "Cannot detect whether {} is open for writing ({}), so partly written files may be"
+              + " published. Detection needs CAP_LEASE and a local file system.",
           file,
           text(error));
     }
@@ -118,7 +118,7 @@ final class NativeFiles {
     }
     try {
       if (LIBC.syncfs(fd) < 0) {
-        throw new IOException("the disk of " + file + " fails: " + text(error()));
+        throw new IOException("cannot flush " + file + " to disk: " + text(error()));
       }
     } finally {
       LIBC.close(fd);

@@ -47,7 +47,10 @@ final class OpenTree implements Closeable {
       return secure;
     }
     stream.close();
-    throw new IOException(root + " cannot be used safely on this system");
+    throw new IOException(
+        root
+            + " cannot be used as a file set, because this system lacks secure directory access"
+            + " (openat)");
   }
 
   /** The directory that something is in. Valid until the next call. */

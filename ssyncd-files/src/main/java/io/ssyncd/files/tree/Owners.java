@@ -64,10 +64,12 @@ final class Owners {
     if (!name.equals(here.getName())) {
       throw new RefusedException(
           Reason.OWNER,
-          name
-              + " is "
+          "the numeric ID "
+              + name
+              + " belongs to "
               + here.getName()
-              + " on this host: give its files an owner and a group that all members know by name");
+              + " on this member. Give the files an owner and a group whose names exist on all"
+              + " members");
     }
   }
 
@@ -79,7 +81,11 @@ final class Owners {
       } catch (UserPrincipalNotFoundException e) {
         throw new RefusedException(
             Reason.OWNER,
-            "this host has no user or group " + e.getName() + ", as has " + entry.path());
+            "the user or group "
+                + e.getName()
+                + ", which owns "
+                + entry.path()
+                + ", does not exist on this member");
       }
     }
   }

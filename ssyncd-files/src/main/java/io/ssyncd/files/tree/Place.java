@@ -26,7 +26,7 @@ record Place(Path file, long offset, long length) {
         int wanted = (int) Math.min(most, length - at);
         int read = channel.read(ByteBuffer.wrap(to, start, wanted), offset + at);
         if (read < 0) {
-          throw new EOFException(file + " was cut short");
+          throw new EOFException(file + " is truncated");
         }
         at += read;
         return read;

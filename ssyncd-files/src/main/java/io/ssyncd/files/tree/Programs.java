@@ -84,14 +84,15 @@ final class Programs {
         String said = String.join("; ", end.output());
         String who =
             said.startsWith("unshare: ") || said.startsWith("mount: ")
-                ? "no mount namespace for " + configured.get(0)
+                ? "cannot set up a mount namespace for " + configured.get(0)
                 : configured.get(0);
         String text = who + ": " + end.text() + (said.isEmpty() ? "" : ": " + said);
         throw new RefusedException(reason, text.substring(0, Math.min(text.length(), MOST_TEXT)));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new RefusedException(reason, configured.get(0) + " was killed: the daemon ends");
+      throw new RefusedException(
+          reason, configured.get(0) + " was killed because the daemon is stopping");
     }
   }
 }

@@ -210,7 +210,8 @@ final class StagedTree {
     }
     if (!Contents.is(digest, hash)) {
       blobs.doubtAll();
-      throw new IOException("the contents of " + entry.path() + " were damaged on this disk");
+      throw new IOException(
+          "the stored contents of " + entry.path() + " are damaged on this member's disk");
     }
   }
 

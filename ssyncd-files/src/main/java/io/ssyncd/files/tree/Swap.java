@@ -47,11 +47,13 @@ final class Swap {
       }
       if (error != Errno.EEXIST.intValue()) {
         // If the error is real, the caller's plain rename reports it.
-        log.debug("{} cannot be swapped: {}", target, Errno.valueOf(error));
+        log.debug("Cannot replace {} with an atomic exchange: {}", target, Errno.valueOf(error));
         return false;
       }
     }
-    throw new IOException(target.getFileName() + " is created and deleted constantly");
+    throw new IOException(
+        target.getFileName()
+            + " cannot be replaced, because another program keeps creating and deleting it");
   }
 
   private static int rename(Path from, Path to, int flags) {

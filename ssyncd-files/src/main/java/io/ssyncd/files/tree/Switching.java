@@ -136,7 +136,10 @@ final class Switching {
     }
     Mark coming = marks.journal().orElse(null);
     if (coming != null) {
-      log.info("{}: the switch to version {} is ended", set.name(), coming.version());
+      log.info(
+          "File set {}: completing the interrupted installation of version {}.",
+          set.name(),
+          coming.version());
       SwitchPlan plan = SwitchPlan.read(planFile, coming.version());
       boolean unused = go(coming, plan, Manifest.EMPTY, read(coming));
     }
@@ -223,7 +226,8 @@ final class Switching {
           if (entry.type() == TreeEntry.Type.FILE
               && !blobs.has(Objects.requireNonNull(entry.hash()))) {
             log.warn(
-                "{}: {} of version {} cannot be preserved, because its stored content is gone.",
+                "File set {}: cannot save {} from version {} as a conflict copy, because its stored"
+                    + " content is missing.",
                 set.name(),
                 path,
                 version);

@@ -41,7 +41,7 @@ final class TreeReader {
 
   /** Java knows names by the locale that it was started in. */
   private static final String NO_NAME =
-      "is no name in this process's locale: start it with LC_ALL=C.UTF-8";
+      "has a name that the daemon's locale cannot represent. Start the daemon with LC_ALL=C.UTF-8";
 
   private final Path root;
   private final String home;
@@ -89,7 +89,8 @@ final class TreeReader {
       return found;
     } catch (NoSuchFileException | NotDirectoryException e) {
       throw new RefusedException(
-          Reason.SHRUNK, root + " is no directory: mount its disk, or make it with mkdir");
+          Reason.SHRUNK,
+          root + " is missing or is not a directory. Mount its disk, or create the directory");
     } catch (DirectoryIteratorException e) {
       throw e.getCause();
     }
@@ -165,7 +166,7 @@ final class TreeReader {
       found.strange.add(path);
       found.object(e);
     } catch (NoSuchFileException | NotDirectoryException | NotLinkException e) {
-      log.debug("{} went while it was read", file);
+      log.debug("{} was deleted during the scan.", file);
     }
   }
 
@@ -177,7 +178,8 @@ final class TreeReader {
       case Stat.FILE -> readFile(in, file, path, stat, found);
       case Stat.LINK -> readLink(file, path, stat, found);
       case Stat.SOCKET, Stat.PIPE -> found.left.add(path);
-      default -> throw unsafe(path, "is a device: exclude it");
+      default ->
+          throw unsafe(path, "is a device file, which cannot be replicated. Add it to exclude");
     }
   }
 
@@ -190,7 +192,9 @@ final class TreeReader {
       found.strange.add(path);
       found.withheld.put(path, isText ? Cause.TARGET : FileNames.notText(Cause.TARGET));
     } else if (TreeRules.leadsOut(home, path, target)) {
-      throw unsafe(path, "leads out of the set, to " + target + ": exclude it");
+      throw unsafe(
+          path,
+          "links to " + target + ", which is outside the file set. Remove or exclude the link");
     } else {
       found.add(entry(Type.LINK, file, path, stat, null, target), stat);
     }
@@ -200,12 +204,14 @@ final class TreeReader {
       SecureDirectoryStream<Path> in, Path file, String path, Stat stat, Found found)
       throws IOException {
     if (found.mounted.contains(path)) {
-      found.obstruct(unsafe(path, "is a mount point: exclude it"));
+      found.obstruct(
+          unsafe(path, "is a mount point, which cannot be replicated. Add it to exclude"));
       return;
     }
     if (stat.needsStickyBit()) {
       found.objectToStickyBit(
-          unsafe(path, "has the sticky bit, which other members would lack: exclude it"));
+          unsafe(
+              path, "has the sticky bit, which is not replicated. Add the directory to exclude"));
     }
     TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
     boolean hasAcl = Acls.has(file);

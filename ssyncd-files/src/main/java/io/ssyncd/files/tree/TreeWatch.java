@@ -91,7 +91,10 @@ final class TreeWatch implements Closeable {
     try {
       return FileSystems.getDefault().newWatchService();
     } catch (IOException e) {
-      log.warn("{} is not watched: {}", root, e.toString());
+      log.warn(
+          "Cannot watch {} with inotify, so edits are detected only by periodic scans: {}",
+          root,
+          e.toString());
       return null;
     }
   }
@@ -174,7 +177,7 @@ final class TreeWatch implements Closeable {
         Thread.sleep(PAUSE.toMillis()); // somebody may be writing all the time
       }
     } catch (ClosedWatchServiceException | InterruptedException e) {
-      log.debug("{} is watched no longer", root, e);
+      log.debug("Stopped watching {} for changes.", root, e);
     }
   }
 
@@ -253,7 +256,11 @@ final class TreeWatch implements Closeable {
     } catch (IOException e) {
       all = false;
       if (complete || keys.isEmpty()) {
-        log.warn("{} is not watched as a whole, and scanned more often: {}", root, e.toString());
+        log.warn(
+            "Cannot watch all directories below {} with inotify, so they are scanned more often:"
+                + " {}",
+            root,
+            e.toString());
       }
     }
     if (!keys.containsAll(next)) {
@@ -324,7 +331,7 @@ final class TreeWatch implements Closeable {
         service.close();
       }
     } catch (IOException e) {
-      log.warn("the watch of {} does not end: {}", root, e.toString());
+      log.warn("Cannot close the inotify watch on {}: {}", root, e.toString());
     }
   }
 }

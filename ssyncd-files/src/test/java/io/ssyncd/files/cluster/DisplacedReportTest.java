@@ -78,6 +78,6 @@ class DisplacedReportTest {
     assertThat(report("a\u001b[2J", 1).newest())
         .singleElement()
         .asString()
-        .startsWith("a?[2J left");
+        .startsWith("the edit of a?[2J was");
   }
 }

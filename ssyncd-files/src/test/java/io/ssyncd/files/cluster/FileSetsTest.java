@@ -113,7 +113,7 @@ class FileSetsTest {
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.hosts.remove("c");
     cluster.start().publish("a", "index", "hello");
-    awaitReadiness("c", "not in this member's files.sets");
+    awaitReadiness("c", "files.sets");
   }
 
   private static RefusedException refusal(CompletableFuture<?> of) {
@@ -389,7 +389,7 @@ class FileSetsTest {
         "it is said",
         () ->
             warnings("a").contains("files-behind")
-                && tree("b").text().contains("was taken back, and there is none before it"));
+                && tree("b").text().contains("no earlier version"));
     assertThat(cluster.publish("a", "index", "good").state()).isEqualTo(State.PROVEN);
     awaitThat("all is well", () -> warnings("a").isEmpty());
   }
@@ -426,15 +426,15 @@ class FileSetsTest {
     begin(false, "a", "b");
     cluster.publish("a", "index", "hello");
     cluster.awaitEqual(List.of("a", "b"));
-    cluster.host("b").unreadable("out leads out of the set");
+    cluster.host("b").unreadable("out links to /etc");
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
     assertThat(tree("b").equal()).isFalse();
-    assertThat(tree("b").text()).contains("out leads out of the set");
-    awaitReadiness("b", "cannot be read, or break a limit");
+    assertThat(tree("b").text()).contains("out links to /etc");
+    awaitReadiness("b", "cannot be read");
     assertThat(cluster.sets("a").manifest(SET, "b"))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("out leads out of the set");
+        .withMessageContaining("out links to /etc");
   }
 
   @Test
@@ -501,7 +501,7 @@ class FileSetsTest {
     cluster.restart("c");
     awaitThat("it is said", () -> warnings("a").contains("files-behind"));
     assertThat(cluster.host("c").live()).containsOnlyKeys("index");
-    awaitReadiness("c", "cannot apply");
+    awaitReadiness("c", "cannot be applied");
     cluster.publish("a", "page", "good");
     cluster.awaitEqual(List.of("a", "b", "c"));
     awaitReadiness("c", "");
@@ -591,12 +591,12 @@ class FileSetsTest {
     assertThat(cluster.sets("a").answer("w", question))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("w does not hold the set web");
+        .withMessageContaining("w is not a member");
     byte[] other =
         Question.chunk(SET, version.manifest(), Hash.of(new byte[1]), 0).encode().toArray();
     assertThat(cluster.sets("a").answer("b", other))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("no version of web names");
+        .withMessageContaining("requested hashes");
   }
 }

@@ -98,7 +98,10 @@ class LeaderStepsTest {
     assertThat(steps.next(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(steps.next(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
     assertThat(steps.next(staged, members("lb1", "lb2"), 60 * SECOND))
-        .isEqualTo(move(State.DROPPED, "not ready within 60 s: lb2 (the disk is full)"));
+        .isEqualTo(
+            move(
+                State.DROPPED,
+                "the version was not fetched and checked within 60 s by lb2 (the disk is full)"));
   }
 
   @Test
@@ -110,7 +113,8 @@ class LeaderStepsTest {
       assertThat(steps.next(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
     }
     assertThat(steps.next(staged, members("lb1", "lb2"), 260 * SECOND))
-        .isEqualTo(move(State.DROPPED, "not ready within 60 s: lb2"));
+        .isEqualTo(
+            move(State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
   }
 
   @Test
@@ -144,7 +148,7 @@ class LeaderStepsTest {
     live("lb2", Progress.working(VERSION, 0, ""));
     assertThat(steps.next(live, members("lb1", "lb2"), SECOND)).isNull();
     assertThat(steps.next(live, members("lb1", "lb2"), 121 * SECOND))
-        .isEqualTo(move(State.BACK, "lb2 did not reload within 120 s"));
+        .isEqualTo(move(State.BACK, "lb2 did not reload its service within 120 s"));
   }
 
   @Test

@@ -85,7 +85,7 @@ class CheckTest {
     two.write("a.cfg", "bad");
     assertThatThrownBy(() -> two.tree().reload())
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("edited again");
+        .hasMessageContaining("unpublished edits");
     assertThat(dir.resolve("reloads")).doesNotExist();
     two.write("a.cfg", "better");
     two.tree().reload();

@@ -164,7 +164,7 @@ class DiskBlobsTest {
   @Test
   void theLogsDiskIsNotFilled() throws Exception {
     blobs = new DiskBlobs(dir.resolve("blobs"), Long.MAX_VALUE);
-    assertThatThrownBy(this::put).hasMessageContaining("left");
+    assertThatThrownBy(this::put).hasMessageContaining("free space");
     assertThat(dir.resolve("blobs")).isEmptyDirectory();
   }
 

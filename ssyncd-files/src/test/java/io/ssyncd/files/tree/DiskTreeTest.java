@@ -320,7 +320,7 @@ class DiskTreeTest {
   @Test
   void whatNoSetMayHoldIsNamed() throws Exception {
     one.link("out", "/etc/passwd");
-    refuses(Reason.UNSAFE, "out leads out of the set, to /etc/passwd", one::collect);
+    refuses(Reason.UNSAFE, "out links to /etc/passwd", one::collect);
     Files.delete(one.etc.resolve("out"));
 
     try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
@@ -339,8 +339,8 @@ class DiskTreeTest {
     assertThat(one.tree().collect(before, true).entries()).hasSize(1);
 
     StagedTree.deleteAll(one.etc);
-    refuses(Reason.SHRUNK, "is no directory", () -> one.tree().collect(before, true));
-    refuses(Reason.SHRUNK, "is no directory", () -> one.tree().stage(7, before));
+    refuses(Reason.SHRUNK, "not a directory", () -> one.tree().collect(before, true));
+    refuses(Reason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
     assertThat(one.etc).doesNotExist();
     assertThat(one.tree().live()).isZero();
   }
@@ -374,7 +374,7 @@ class DiskTreeTest {
             null);
     refuses(
         Reason.OWNER,
-        "0 is root on this host",
+        "0 belongs to root",
         () -> one.tree().stage(7, new Manifest(List.of(numbered))));
   }
 

@@ -58,7 +58,7 @@ class DataBtrfsTest extends DataStories {
     data.disk(standby).sh("mount --mkdir -t tmpfs none www; echo own > www/file").ok();
     data.insist(standby, DataCluster.ofTheSet("data-pull"));
 
-    awaitOnEveryMember("could not go live on this member");
+    awaitOnEveryMember("would fail to go live");
     assertThat(standby.warns("data-stray")).isTrue();
 
     data.disk(standby).sh("umount www; rmdir www").ok();

@@ -194,7 +194,7 @@ class FilesAgreeTest {
     Command.Result status = holder.ctl("status");
     assertThat(status.exit()).isEqualTo(1);
     assertThat(status.out().replaceAll("\\s+", " "))
-        .contains("on " + loser.name() + ", main left the live directory", "/.ssyncd/aside/");
+        .contains("on " + loser.name() + ", the edit of main ", "/.ssyncd/aside/");
     assertThat(holder.ctl("files", "dismiss", SetCluster.SET).ok().out())
         .contains(loser.name() + ": 1 copy dismissed");
     sets.cluster.awaitThat(
