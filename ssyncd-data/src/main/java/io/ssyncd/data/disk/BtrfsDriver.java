@@ -180,9 +180,9 @@ final class BtrfsDriver implements DataDriver {
           live
               + (Files.exists(live)
                   ? " is not a btrfs subvolume. Rename it, run btrfs subvolume create, and move the"
-                        + " data in"
+                      + " data in"
                   : " does not exist on this member. Start the dataset on the member that has the"
-                        + " data, or run btrfs subvolume create"));
+                      + " data, or run btrfs subvolume create"));
     }
     capture = null;
     aside.keep(down, epoch);

@@ -60,7 +60,7 @@ class MergingTest {
   private void conflictOnB() {
     cluster.host("b").edit("index", "of b");
     cluster.publish("a", "index", "of a");
-    awaitDisplaced("on b, index", "changed the same path", "/srv/web/aside/0/index");
+    awaitDisplaced("on b, the edit of index", "changed the same path", "/srv/web/aside/0/index");
   }
 
   @Test
@@ -126,7 +126,7 @@ class MergingTest {
                 assertThat(results).singleElement().matches(result -> result.error() != null));
     assertThat(texts("a", "files-displaced")).hasSize(1);
     cluster.restart("b");
-    awaitDisplaced("on b, index");
+    awaitDisplaced("on b, the edit of index");
   }
 
   @Test
@@ -149,8 +149,8 @@ class MergingTest {
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
     assertThat(cluster.publish("a", "index", "crash c").state()).isEqualTo(State.BACK);
-    awaitDisplaced("on a, index", "rolled back");
-    awaitDisplaced("on b, index", "rolled back");
+    awaitDisplaced("on a, the edit of index", "rolled back");
+    awaitDisplaced("on b, the edit of index", "rolled back");
     assertThat(cluster.host("b").live()).isEqualTo(Map.of("index", "first", "draft", "pending"));
     assertThat(cluster.host("c").aside).isEmpty();
   }
@@ -160,7 +160,7 @@ class MergingTest {
     begin(false);
     cluster.host("b").edit("draft", "refuse b");
     assertThat(cluster.publish("a", "index", "second").state()).isEqualTo(State.PROVEN);
-    awaitDisplaced("on b, draft", "did not pass the check");
+    awaitDisplaced("on b, the edit of draft", "did not pass the check");
     assertThat(cluster.host("b").service()).isEqualTo(Map.of("index", "second"));
   }
 
@@ -169,7 +169,7 @@ class MergingTest {
     begin(false);
     cluster.host("b").edit("draft", "crash b");
     assertThat(cluster.publish("a", "index", "second").state()).isEqualTo(State.BACK);
-    awaitDisplaced("on b, draft", "could not reload");
+    awaitDisplaced("on b, the edit of draft", "could not reload");
     cluster.awaitEqual(HOLDERS);
   }
 
@@ -180,9 +180,9 @@ class MergingTest {
     cluster.awaitVersion("b");
     cluster.host("b").edit("one", "draft");
     assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(PATIENCE);
-    awaitDisplaced("on b, one", "files restore or");
+    awaitDisplaced("on b, the edit of one", "files restore or");
     cluster.host("b").edit("two", "draft");
     assertThat(cluster.sets("b").restoreLastKnown(SET)).succeedsWithin(PATIENCE);
-    awaitDisplaced("on b, two", "--last-known");
+    awaitDisplaced("on b, the edit of two", "--last-known");
   }
 }
