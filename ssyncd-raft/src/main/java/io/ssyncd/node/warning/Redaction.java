@@ -42,7 +42,10 @@ public final class Redaction {
       }
     }
     String title = entry == null ? "A plug-in reports a problem" : entry.title();
-    String where = fields.isEmpty() ? "" : " (" + String.join(", ", fields.values()) + ")";
+    Map<String, String> shown = new LinkedHashMap<>(fields);
+    // The subject "cluster" adds nothing to a title, so only the fields keep it.
+    shown.remove(WarningField.SUBJECT.key(), "cluster");
+    String where = shown.isEmpty() ? "" : " (" + String.join(", ", shown.values()) + ")";
     return new Warning(
         warning.code(), title + where + ". Run ssyncdctl status for details.", fields);
   }
