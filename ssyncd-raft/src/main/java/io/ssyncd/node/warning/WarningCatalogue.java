@@ -60,8 +60,8 @@ public enum WarningCatalogue {
       "Run ssyncdctl member add on a member, or stop this daemon.",
       "The other members do not recognise this daemon. It has not been added yet, it was removed,"
           + " or the cluster was recovered under another name.",
-      "Run the command in the message, follow its steps to rejoin with an empty data directory, or"
-          + " stop this daemon."),
+      "Follow the message, which gives either the command that adds this member or the steps to"
+          + " rejoin with an empty data directory. If the removal was intended, stop this daemon."),
   MEMBERS_DIFFER(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -77,9 +77,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member is not ready for a failover",
       "Fix the cause on that member. Its log and status have details.",
-      "A failover to this member would interrupt service, send clients to other backends, or wait"
-          + " for a backlog. There is one warning for each member and affected farm, file set or"
-          + " dataset.",
+      "A failover to this member would interrupt service, send clients to other backends, or be"
+          + " delayed until the member has caught up. There is one warning for each member and"
+          + " affected farm, file set or dataset.",
       "If the member is catching up, wait. Otherwise fix the cause that the message names. See"
           + " [Readiness](../operations/readiness.md).",
       WarningField.STATE,
@@ -182,9 +182,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member's clock is off",
       "Synchronise that host's clock with NTP.",
-      "A member's clock is off by more than `cluster.clock-limit` (1 s). The ages of kernel table"
-          + " entries are corrected by the estimated offset. Session timestamps are corrected if"
-          + " the offset is at least 2 s and most members' clocks agree.",
+      "A member's clock is off by more than `cluster.clock-limit` (1 s). ssyncd corrects the ages"
+          + " of kernel table entries by the estimated offset. It corrects the timestamps of"
+          + " Pound's sessions if the offset is at least 2 s and most members' clocks agree.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
       Topic.CLUSTER,
@@ -241,9 +241,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The master in pair mode listens on all addresses",
       "Use -a or --bind, or restart after the backup has joined.",
-      "`ssyncd -M` listens on all addresses, because its backup has not connected yet. Only the log"
-          + " at startup reports this.",
-      "Use `-a` or `--bind`. The warning also clears at the first start after the backup has"
+      "In pair mode, the master (`ssyncd -M`) listens on all of its host's addresses, because the"
+          + " backup daemon has never connected. Only the log at startup reports this.",
+      "Choose one address with `-a` or `--bind`, or restart the master after the backup has"
           + " connected."),
   POUND_UNREACHABLE(
       Topic.POUND,
@@ -252,7 +252,8 @@ public enum WarningCatalogue {
       "Pound is not reachable",
       "Start that Pound with -s, and check http.socket-dir.",
       "No process listens on the farm's session socket. If this happens on the leader and the VIP"
-          + " follows the leader, both move after one second to a member whose Pounds are running.",
+          + " follows the leader, leadership and the VIP move after one second to a member whose"
+          + " Pounds are running.",
       "Start the farm's Pound with `-s`. Check that `http.socket-dir` contains its socket, and that"
           + " `Name` in its `pound.cfg` is the farm's name."),
   POUND_STALLED(
@@ -340,11 +341,11 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member would refuse sessions after a failover",
       "Run ssyncdctl status on that member for the cause.",
-      "After a failover to this member, its Pound would refuse a farm's sessions. The usual cause"
-          + " is that Pound may not have read the current `pound.cfg`. If the VIP follows the"
-          + " leader (`promotion.track-file`), other members are preferred as leader. `ssyncdctl"
-          + " switch master` on the affected member needs `--force` while another member is better"
-          + " prepared.",
+      "After a failover to this member, its Pound would refuse a farm's sessions. Usually"
+          + " `pound.cfg` changed after Pound started, so ssyncd does not know which configuration"
+          + " Pound runs. If the VIP follows the leader (`promotion.track-file`), other members are"
+          + " preferred as leader. `ssyncdctl switch master` on the affected member needs `--force`"
+          + " while another member is better prepared.",
       "Run `status` on that member for the cause. Restart its Pound while another member serves,"
           + " which affects no client."),
   CONFIGURATION_NEWER_THAN_PROCESS(
@@ -426,19 +427,20 @@ public enum WarningCatalogue {
       "Sessions of Pound's global services are not replicated",
       "Move these services into a listener in pound.cfg.",
       "Pound does not report which global service (one outside any listener) a session belongs to,"
-          + " so these sessions are not replicated. If the first backend of the first service has"
-          + " the same address as a global service's backend, its sessions are not replicated"
-          + " either. `ssyncd_sessions_untold_total` counts the affected sessions.",
+          + " so these sessions are not replicated. Sessions on the first backend of the first"
+          + " service are also not replicated if a global service has a backend with the same"
+          + " address, because ssyncd cannot tell the two apart. `ssyncd_sessions_untold_total`"
+          + " counts the affected sessions.",
       "Move these services into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Disabled backends are not replicated",
+      "Backends disabled with poundctl would be enabled after a failover",
       "Check http.farms.FARM.poundctl.",
       "Backends that an operator disables with `poundctl` will be enabled again after a failover,"
-          + " because `poundctl` fails or is not configured. Only `--check` and the log at startup"
-          + " report a missing setting.",
+          + " because `poundctl` fails or is not configured. If `poundctl` is not configured, the"
+          + " warning appears only in `--check` and in the log at startup.",
       "Set `http.farms.FARM.poundctl`, or fix the failure that the message names."),
   POUNDCTL_FAILED(
       Topic.POUND,
@@ -446,8 +448,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "poundctl failed",
       "Check http.farms.FARM.poundctl. Writes are still verified.",
-      "`poundctl`, which helps to verify writes, failed, or is not run because it is"
-          + " world-writable. Writes are still verified through the session socket.",
+      "ssyncd runs `poundctl` to verify its writes to Pound. The program failed, or ssyncd refuses"
+          + " to run it because it is world-writable. Writes are still verified through the session"
+          + " socket.",
       "Fix the problem that the message names."),
   FOLLOWER_TRAFFIC(
       Topic.POUND,
@@ -467,10 +470,10 @@ public enum WarningCatalogue {
       "A standby's Pound is not up to date",
       "Wait if just started. Otherwise move the VIP to the leader.",
       "The standby sync (`http.materialise`) to a Pound is paused or incomplete. With `http.adopt ="
-          + " never`, it pauses while that Pound has traffic, while this host holds the VIP, or"
-          + " just after this member was leader if the VIP holder is unknown. It is incomplete just"
-          + " after the daemon or Pound has started. A failover to this member would wait for the"
-          + " missing sessions.",
+          + " never`, the sync pauses while that Pound has traffic or this host holds the VIP. If"
+          + " the VIP holder is unknown, it also pauses just after this member loses leadership."
+          + " The sync is incomplete just after the daemon or Pound has started. A failover to this"
+          + " member would wait for the missing sessions.",
       "Move the VIP to the leader, or leadership to the VIP holder. The pause ends 5 s after the"
           + " last traffic or after this member was last the leader. After a start, wait for the"
           + " warning to clear before you put the next balancer into maintenance mode."),
@@ -525,8 +528,8 @@ public enum WarningCatalogue {
       "Repeat the clear or purge, or the records will be replicated again.",
       "Records that `clear` or `purge` removed are still in this host's kernel. The message gives"
           + " the cause.",
-      "Repeat the command. Otherwise the records are replicated again when this member becomes"
-          + " leader."),
+      "Run `clear` or `purge` again. Otherwise the records are replicated again when this member"
+          + " becomes leader."),
   TABLE_FULL(
       Topic.WRITES,
       Severity.DEGRADED,
@@ -557,10 +560,11 @@ public enum WarningCatalogue {
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Too many farms are started",
+      "Replication is started for too many farms",
       "Stop some farms: ssyncdctl stop http FARM",
-      "More than 256 farms are started, and the excess is not replicated. All xt_recent tables"
-          + " together count as one farm, and so do all nftables maps.",
+      "Replication is started for more than 256 farms. The farms beyond that limit are not"
+          + " replicated. All xt_recent tables together count as one farm, and so do all nftables"
+          + " maps.",
       "Stop some farms with `ssyncdctl stop http FARM`."),
   TABLE_EMPTIED(
       Topic.KERNEL,
@@ -569,8 +573,8 @@ public enum WarningCatalogue {
       "A kernel table or map was recreated empty",
       "Find out which program reloads the firewall rules so often.",
       "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
-          + " The daemon restores its records, at most once every 10 s. Records that are deleted"
-          + " from an existing table or map are not restored.",
+          + " The daemon restores its records, at most once every 10 s. In contrast, records that"
+          + " you delete from an existing table or map stay deleted.",
       "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
@@ -630,7 +634,7 @@ public enum WarningCatalogue {
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "Entries have more hits than are replicated",
+      "Some xt_recent entries have too many hits to replicate in full",
       "Use a --hitcount of at most 4096.",
       "An xt_recent table has entries with more than 4,096 hits, but only the newest 4,096 hits of"
           + " each are replicated. After a failover, a rule with a larger `--hitcount` matches only"
@@ -684,8 +688,8 @@ public enum WarningCatalogue {
       "An nftables map is missing",
       "Load the rules with nft -f FILE. Compare nft list maps with nft.maps.",
       "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
-          + " excludes. The elements stay in the cluster and are not written. Alternatively, a name"
-          + " in `nft.maps` or `nft.backends` matches no map or set.",
+          + " excludes. The elements stay in the cluster and are not written. The warning also"
+          + " appears if a name in `nft.maps` or `nft.backends` matches no map or set.",
       "Load the farm's rules with `nft -f FILE`, and enable `nftables.service` to load them at"
           + " boot. Compare the output of `nft list maps` with `nft.maps`. If the farm no longer"
           + " exists, run `ssyncdctl clear nft FAMILY TABLE MAP`. See"
@@ -715,15 +719,15 @@ public enum WarningCatalogue {
       "Check whether the duplicate in nft.maps should be another map.",
       "`nft.maps` contains the same name twice. Only the log at startup and `ssyncd --check` report"
           + " this.",
-      "Check whether the duplicate should be another map."),
+      "Remove the duplicate, or correct it if you meant another map."),
   NFT_UNAVAILABLE(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "nftables cannot be queried directly",
+      "The kernel's nftables cannot be queried through netlink",
       "Give the daemon CAP_NET_ADMIN, and run modprobe nf_tables.",
-      "The kernel's nftables cannot be queried, or only through the `nft` program, at ten times the"
-          + " cost.",
+      "The daemon cannot query nftables through netlink. If possible, it runs the `nft` program"
+          + " instead, which uses about ten times as much CPU.",
       "The message gives the cause. The daemon needs CAP_NET_ADMIN, the kernel needs `nf_tables`,"
           + " and Java needs a temporary directory that is not mounted `noexec`."),
   VIP_ELSEWHERE(
@@ -753,8 +757,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The VIP holder is unknown",
       "Set promotion.vip.",
-      "This host's addresses cannot be read. Alternatively, `promotion.vip` is not set and"
-          + " keepalived has sent no notification since the daemon started.",
+      "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
+          + " addresses, or `promotion.vip` is not set and keepalived has sent no notification"
+          + " since the daemon started.",
       "Set `promotion.vip`. Otherwise the warning clears with keepalived's next notification, which"
           + " a reload alone may not trigger."),
   VIP_REFUSED(
@@ -763,8 +768,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "keepalived would not take the VIP on a host",
       "Start keepalived on that host. If it runs, read its log.",
-      "keepalived would not take the VIP on a host, regardless of the track file. It is stopped, or"
-          + " something that it tracks has failed, such as its HTTP check of Pound.",
+      "keepalived would not take the VIP on a host, regardless of the track file. Either keepalived"
+          + " is stopped, or one of its checks has failed, such as the HTTP check of Pound.",
       "Read keepalived's log on that host, and check whether its Pound hangs."),
   VIP_FLAPS(
       Topic.VIP,
@@ -782,8 +787,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The track file cannot be written",
       "Check the permissions, free space and disk of its directory.",
-      "`promotion.track-file` cannot be written, or its disk hangs. If the file holds a value that"
-          + " is too high, the daemon deletes it if possible.",
+      "`promotion.track-file` cannot be written, or its disk hangs. If the outdated value in the"
+          + " file gives this host too high a keepalived priority, the daemon tries to delete the"
+          + " file.",
       "Check the permissions, free space and disk of its directory."),
   NOTIFY_FIFO(
       Topic.VIP,
@@ -793,8 +799,9 @@ public enum WarningCatalogue {
       "Start keepalived. It needs the line 'vrrp_notify_fifo THIS_FILE root'.",
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
           + " from keepalived.",
-      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. Add"
-          + " the owner `root` after the path, or keepalived 2.2.7 loses the FIFO at each reload."),
+      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. In"
+          + " that directive, add the user name `root` after the path. Otherwise keepalived 2.2.7"
+          + " loses the FIFO at each reload."),
   FILES_DIFFER(
       Topic.FILES,
       Severity.DEGRADED,
@@ -847,9 +854,9 @@ public enum WarningCatalogue {
       "Review the conflict copy, then run ssyncdctl files dismiss SET.",
       "A local edit was [replaced or rolled back](../guides/file-sets.md#displaced-edits), and no"
           + " published version contains it. Every member reports the affected member, the file,"
-          + " the reason and the path of the conflict copy. A reverted deletion or change of owner"
-          + " or mode is reported too, but has no conflict copy. The warning affects neither"
-          + " leadership nor the VIP.",
+          + " the reason and the path of the conflict copy. If the edit only deleted a file or"
+          + " changed its owner or mode, the warning appears but no conflict copy is made. The"
+          + " warning affects neither leadership nor the VIP.",
       "Review the conflict copy on the member that the message names. The warning clears when the"
           + " edit is published, or when you run `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
@@ -858,9 +865,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This host has conflict copies of local edits",
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
-      "This host has conflict copies of edits that were replaced or rolled back. They include"
-          + " dismissed copies and copies made by release 1.0.0, which `files-displaced` does not"
-          + " report.",
+      "This host has conflict copies of edits that were replaced or rolled back. Unlike"
+          + " `files-displaced`, this warning also covers copies that remain after `files dismiss`"
+          + " and copies made by release 1.0.0.",
       "Review `.ssyncd/aside/VERSION` below the file set's `path`, and copy any edits that you need"
           + " into the live files. Delete those directories to clear the warning. If"
           + " `files-displaced` names them, run `ssyncdctl files dismiss SET` first."),
@@ -890,7 +897,7 @@ public enum WarningCatalogue {
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
-      "Only one disk holds the live version",
+      "Only one member has the live version of a file set",
       "Start another member of the file set, so that it makes a second copy.",
       "Only one member has the live version of a file set. The version is lost if that member's"
           + " disk fails.",
@@ -918,7 +925,7 @@ public enum WarningCatalogue {
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "A file set's check or reload cannot be run",
+      "A file set's check or reload program cannot be run",
       "Install the program, or check its path. Sessions are not affected.",
       "A file set's `check` or `reload` program cannot be run, so no version can be activated on"
           + " this host. The log at startup and `ssyncd --check` report this.",
@@ -958,8 +965,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A replica of a dataset is out of date",
       "Run ssyncdctl status on that member; check data.limit and data.port.",
-      "A replica is missing, is older than three times `data.every` plus one minute, or its member"
-          + " reports a failure. A failover to that member would lose the newer data.",
+      "A replica is missing or out of date, or its member reports a failure. A replica is out of"
+          + " date after three `data.every` intervals plus one minute. A failover to that member"
+          + " would lose the newer data.",
       "Run `ssyncdctl status` on that member. Check that it can reach the leader's `data.port`, and"
           + " that `data.limit` exceeds the write rate."),
   DATA_AWAY(
@@ -968,8 +976,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "An absent member will soon need a full dataset transfer",
       "Start that member. After data.away it may need a full transfer.",
-      "The generation that an absent member needs for an incremental transfer expires within one"
-          + " day (`data.away`), or has expired.",
+      "An absent member can catch up by an incremental transfer only while its last generation is"
+          + " kept (`data.away`). That generation expires within one day or has expired.",
       "Start the member before the generation expires. Otherwise it needs a full transfer."),
   DATA_FULL(
       Topic.DATASETS,
@@ -980,8 +988,9 @@ public enum WarningCatalogue {
       "The pool has too little free space for the incoming data, or less than `data.min-free`. The"
           + " daemon removes old generations first, and then stops creating new ones.",
       "Free space, for example with `ssyncdctl data drop NAME` or a lower `data.keep`. Replication"
-          + " then resumes. Deleted files remain in the newest generation: run `data snapshot SET`,"
-          + " then `data pull SET` on each other balancer."),
+          + " then resumes. Deleting files frees no space while the newest generation still"
+          + " contains them. To replace that generation, run `data snapshot SET`, then `data pull"
+          + " SET` on each other balancer."),
   DATA_BUSY(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1093,7 +1102,7 @@ public enum WarningCatalogue {
       Topic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
-      "A section lacks enabled = true",
+      "A configuration section is ignored because it lacks enabled = true",
       "Set enabled = true in that section, or false if that is intended.",
       "The file has a section such as `nft` or `recent` without `enabled`, which defaults to false."
           + " Only the log at startup, `reload` and `ssyncd --check` report this.",
@@ -1104,8 +1113,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "IP forwarding is off",
       "Set the sysctl that the message names to 1, also in /etc/sysctl.d.",
-      "An nftables farm translates destination addresses, but the kernel does not forward that"
-          + " address family. Only the log at startup and `ssyncd --check` report this.",
+      "An nftables farm has IPv4 or IPv6 DNAT rules, but IP forwarding is off for that address"
+          + " family. Only the log at startup and `ssyncd --check` report this.",
       "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning for"
           + " a family without clients."),
   NOT_CHECKED(
@@ -1205,8 +1214,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Legacy backups receive sessions in plain text",
       "Use a private network. Remove the legacy section after the migration.",
-      "Legacy backups (`legacy`) receive all sessions, including their keys, in plain text. Only"
-          + " the log at startup and `ssyncd --check` report this.",
+      "The legacy backups that the `legacy` section allows receive all sessions, including their"
+          + " keys, in plain text. Only the log at startup and `ssyncd --check` report this.",
       "Keep them on a private network, and remove `legacy` after the migration."),
   OLD_BACKUPS_NOT_SERVED(
       Topic.OLD_PAIR,
@@ -1222,8 +1231,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Sessions with large ids are not sent to legacy backups",
       "There is no fix: the legacy protocol limits ids to 255.",
-      "Sessions whose service or backend id is above 255 are not sent to legacy backups, which"
-          + " would map the id to another service or backend.",
+      "Sessions whose service or backend id is above 255 are not sent to legacy backups, because a"
+          + " legacy backup would assign them to the wrong service or backend.",
       "There is no remedy, because the legacy protocol has one byte for an id. Legacy backups"
           + " cannot take these sessions over."),
   OLD_BACKUP_PLACES(
@@ -1232,18 +1241,20 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Sessions of unknown backends are not sent to legacy backups",
       "Give this host the same pound.cfg as the other members.",
-      "Sessions of services or backends that the leader's `pound.cfg` lacks are not sent to legacy"
-          + " backups, which identify them by their position in that file.",
-      "Make the members' files the same, and restart that Pound. Otherwise the warning clears when"
-          + " these sessions expire."),
+      "Some sessions are not sent to legacy backups, because the leader's `pound.cfg` lacks their"
+          + " service or backend. The legacy protocol identifies a service or backend by its"
+          + " position in that file.",
+      "Make `pound.cfg` the same on all members, and restart each Pound whose file changed."
+          + " Otherwise the warning clears when these sessions expire."),
   OLD_BACKUP_SERVICES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
       Privacy.PRIVATE,
-      "A legacy backup keeps only one service of a listener",
+      "A legacy backup stores the sessions of only one service per listener",
       "Avoid moving the VIP to that legacy backup, which lacks sessions.",
-      "A listener with several services was sent to a legacy backup, which keeps the sessions of"
-          + " only one service.",
+      "A Pound listener has sessions in several services, but a legacy backup stores the sessions"
+          + " of only one service per listener. The other sessions are lost if that backup takes"
+          + " over.",
       "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to that backup."),
   LEGACY_SOCKET(
       Topic.OLD_PAIR,

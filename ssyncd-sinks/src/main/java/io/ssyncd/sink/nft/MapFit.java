@@ -35,7 +35,9 @@ final class MapFit {
     Scope scope = new Scope(Kind.NFT, map.name());
     if (scopes.recent(map.name()).isPresent() && !RecentClients.fit(map)) {
       return Readiness.notReady(
-          "nft.from-recent needs a map from addresses to marks, but " + map.name() + " is not one");
+          "nft.from-recent needs a map from addresses to marks, but "
+              + map.name()
+              + " has another type");
     }
     Passed inputs = new Passed(map, table.digest(scope));
     if (inputs.equals(passed.get(map.name()))) {

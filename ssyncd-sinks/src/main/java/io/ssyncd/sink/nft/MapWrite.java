@@ -190,7 +190,8 @@ final class MapWrite {
             "remove",
             () ->
                 ElementText.of(map, here)
-                    + ": the element was deleted from the replicated state after its last packet");
+                    + ": the element was deleted from the replicated state, and its client has sent"
+                    + " no packet to this host since");
       } else {
         tally.extra(1);
         planned(

@@ -255,11 +255,11 @@ public final class NftSink implements SessionSink {
       tally.refused(
           Reason.TYPE_DIFFERS,
           recent.strangers(map, order.table()),
-          "clients of "
-              + recent
-              + " whose address is not of type "
+          "the map accepts only "
               + map.key()
-              + " have no map in nft.from-recent");
+              + " keys, so the clients of the other address family in "
+              + recent
+              + " are skipped; add a map for that family to nft.from-recent");
     }
   }
 

@@ -86,7 +86,7 @@ final class WantedElements {
       tally.refused(
           Reason.TYPE_DIFFERS,
           count,
-          "clients of xt_recent tables need a map from addresses to marks, but this map has the"
+          "nft.from-recent needs a map from addresses to marks, but this map has the"
               + " type "
               + type);
       return;

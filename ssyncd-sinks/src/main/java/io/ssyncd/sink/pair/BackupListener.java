@@ -150,9 +150,9 @@ public final class BackupListener implements AutoCloseable {
     if (counters.oneService() && !links.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.with(
-              "A listener has sessions in several services, but a legacy backup stores only one"
-                  + " service per listener. If the legacy backup takes over, the sessions of the"
-                  + " other services are lost."));
+              "A listener has sessions in several services, but a legacy backup stores the sessions"
+                  + " of only one service per listener. If the legacy backup takes over, the"
+                  + " sessions of the other services are lost."));
     }
     return all;
   }

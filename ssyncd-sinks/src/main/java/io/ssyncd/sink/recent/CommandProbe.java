@@ -94,8 +94,8 @@ final class CommandProbe {
       throw e;
     } catch (IOException e) {
       log.debug(
-          "The xt_recent module refused a restore command, so it is treated as the stock module:"
-              + " {}",
+          "The xt_recent module refused a restore command, so ssyncd treats the module as"
+              + " unpatched: {}",
           e.toString());
       return Command.STOCK;
     }

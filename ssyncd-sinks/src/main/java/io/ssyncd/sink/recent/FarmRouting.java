@@ -37,7 +37,7 @@ final class FarmRouting implements AutoCloseable {
       // Release 1.0.0 needed no access to the rules, so such a host stays ready.
       if (!unreadable) {
         log.warn(
-            "The iptables rules cannot be read, so their loss would not be noticed: {}",
+            "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",
             e.toString());
       }
       unreadable = true;

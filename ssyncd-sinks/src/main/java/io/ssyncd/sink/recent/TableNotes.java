@@ -23,7 +23,8 @@ final class TableNotes {
 
   void noClock(IOException why) {
     tally.note(
-        "Only missing entries are written, with the current time as their last-seen time: "
+        "Entry ages cannot be restored, so ssyncd writes only the entries that the table lacks,"
+            + " with the current time as their last-seen time. Cause: "
             + why.getMessage());
   }
 
@@ -107,8 +108,8 @@ final class TableNotes {
     if (elsewhere > 0) {
       tally.note(
           elsewhere
-              + " entries that ssyncd wrote are removed, because another backend's table saw their"
-              + " clients more recently.");
+              + " entries that ssyncd wrote are removed, because their clients have since moved to"
+              + " another backend and have newer entries in that backend's xt_recent table.");
     }
     if (plan.overstayed() > 0) {
       tally.note(
@@ -117,8 +118,8 @@ final class TableNotes {
     if (plan.leftToSiblings() > 0) {
       tally.note(
           plan.leftToSiblings()
-              + " entries are not written, because another backend's table saw their clients more"
-              + " recently.");
+              + " entries are not written, because their clients have since moved to another"
+              + " backend and have newer entries in that backend's xt_recent table.");
     }
   }
 }

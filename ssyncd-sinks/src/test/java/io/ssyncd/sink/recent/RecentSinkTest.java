@@ -169,7 +169,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(kernel.rows("_mail_0x200_sessions")).hasSize(1);
     assertThat(reports).allMatch(ScopeReport::complete);
     assertThat(reports)
-        .anyMatch(r -> r.notes().stream().anyMatch(n -> n.contains("another backend's table")));
+        .anyMatch(r -> r.notes().stream().anyMatch(n -> n.contains("moved to another backend")));
 
     hold("_web_0x200_sessions", v4(1), 0);
     tables.clock().moment();

@@ -22,8 +22,8 @@ final class ImportNotes {
               + " jiffies per second (--hz) and "
               + (time.anchored()
                   ? "may be up to 2 s too low."
-                  : "are too low by the age of the legacy master's newest entry, because no client"
-                      + " arrived during the import."));
+                  : "are too low: no client arrived during the import, so the legacy master's"
+                        + " newest entry was assumed to have the age 0."));
     }
     time.measured()
         .ifPresent(

@@ -192,7 +192,9 @@ public final class PoundLink implements AutoCloseable {
         Dump unused = now.dump(true);
       } catch (IOException e) {
         log.debug(
-            "Farm {}: cannot check whether Pound sends session events again.", config.farm(), e);
+            "Farm {}: cannot check whether Pound has resumed sending session events.",
+            config.farm(),
+            e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }

@@ -343,8 +343,8 @@ public final class PoundSource implements SessionSource {
     List<HttpKey> outlived = sweep.outlived(to.table().records(scope));
     if (sweep.spared() > 0) {
       log.info(
-          "Farm {}: postponed the expiry of {} sessions, which may only appear old because this"
-              + " host's clock stepped forward.",
+          "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
+              + " may be younger than they appear.",
           config.farm(),
           sweep.spared());
     }

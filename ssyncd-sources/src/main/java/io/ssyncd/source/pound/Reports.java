@@ -157,8 +157,8 @@ final class Reports {
   void compared() {
     if (passingOver && notAdopted > 0) {
       log.warn(
-          "Farm {}: {} sessions that Pound had before this member became leader are not replicated"
-              + " until their clients return, because http.adopt = never.",
+          "Farm {}: Pound already had {} sessions when this member became leader. Because"
+              + " http.adopt = never, they are not replicated until their clients return.",
           config.farm(),
           notAdopted);
     }

@@ -115,8 +115,8 @@ public final class RecentSource implements SessionSource {
                 all.add(
                     Figure.gauge(
                         "jiffies_error_seconds",
-                        "Maximum error when jiffies are converted to wall-clock time, in addition"
-                            + " to one tick.",
+                        "Maximum error when jiffies are converted to wall-clock time, not counting"
+                            + " the rounding to one kernel tick.",
                         nanos / 1e9)));
     all.add(
         Figure.counter(
