@@ -24,6 +24,7 @@
         <include>README.md</include>
         <include>CHANGELOG.md</include>
         <include>CONTRIBUTING.md</include>
+        <include>SECURITY.md</include>
         <include>docs/**</include>
         <include>deploy/**</include>
         <include>example/**</include>
