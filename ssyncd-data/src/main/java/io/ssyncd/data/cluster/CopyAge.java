@@ -98,7 +98,9 @@ final class CopyAge {
     boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
     tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
     return tooOld
-        ? behind("the replica is older than data.every plus one transfer", failing || stalled)
+        ? behind(
+            "the replica is older than the data.every interval plus the duration of one transfer",
+            failing || stalled)
         : Readiness.READY;
   }
 

@@ -138,7 +138,8 @@ final class Takeover {
             throw e;
           }
           log.warn(
-              "Dataset {}: cannot pull from {}, so any newer data on that member is left out: {}",
+              "Dataset {}: cannot pull from {}, so the dataset goes live without any newer data"
+                  + " from that member: {}",
               local.name,
               member,
               e.getMessage());

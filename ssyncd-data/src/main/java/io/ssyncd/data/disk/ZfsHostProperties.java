@@ -63,7 +63,9 @@ final class ZfsHostProperties {
       zfs.run("set", name + "=none", from);
     } catch (DataException e) {
       log.debug(
-          "The pool lacks the free space to reserve for both the old and the new replica.", e);
+          "The pool has too little free space for the ZFS reservations of both the old and the new"
+              + " replica.",
+          e);
       zfs.run("set", name + "=none", from);
       zfs.run("set", name + "=" + value, to);
     }

@@ -87,7 +87,7 @@ final class Agreement {
             .toList();
     return unknown.isEmpty()
         ? ""
-        : "the patterns of the setting 'only' are not confirmed by "
+        : "this member cannot confirm that the 'only' setting is the same on "
             + String.join(", ", unknown)
             + ", so publishing could delete unselected files. Start ssyncd with the same patterns"
             + " on every member";
