@@ -11,7 +11,9 @@ import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.tls.MemberName;
 import java.security.cert.CertificateException;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -287,7 +289,14 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
                     who,
                     error == null
                         ? Frame.answer(frame.id(), bytes)
-                        : Frame.failed(frame.id(), String.valueOf(error))));
+                        : Frame.failed(frame.id(), describe(error))));
+  }
+
+  /** Operators of the requesting member read this text, so it omits exception class names. */
+  private static String describe(Throwable error) {
+    Throwable cause =
+        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+    return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
   }
 
   private void reply(Channel channel, String to, Frame frame) {
