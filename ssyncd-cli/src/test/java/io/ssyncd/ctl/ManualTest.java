@@ -128,7 +128,8 @@ class ManualTest {
       List<Path> pages =
           new ArrayList<>(docs.filter(page -> page.toString().endsWith(".md")).toList());
       for (String other :
-          List.of("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "kmodule/README.md")) {
+          List.of(
+              "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "kmodule/README.md")) {
         pages.add(TOP.resolve(other));
       }
       return pages;
