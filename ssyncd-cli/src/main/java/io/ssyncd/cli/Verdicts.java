@@ -41,7 +41,8 @@ public final class Verdicts {
     return shown.apply(leader.asText())
         + switch (state) {
           case "INGESTING" -> ", replicating its changes to the other members";
-          case "ELECTED", "CAUGHT_UP", "VERIFIED" -> ", taking over";
+          case "ELECTED", "CAUGHT_UP" -> ", taking over";
+          case "VERIFIED" -> ", not replicating its changes";
           case "WRITING" -> ", taking over and restoring records";
           case "DRAINING" -> ", handing over to another member";
           default -> "";

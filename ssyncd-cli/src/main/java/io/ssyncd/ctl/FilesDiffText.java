@@ -17,7 +17,7 @@ final class FilesDiffText {
         Prose.of(
             "",
             "  ",
-            "These files are excluded from replication on this host and were not compared: "
+            "These files cannot be published from this host and were not compared: "
                 + diff.path("withheld").asText());
     return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
   }

@@ -32,9 +32,13 @@ final class Headline {
     if (!ReadinessVerdicts.isReported(status)) {
       return "Replication works. This daemon's release does not report readiness for a failover.";
     }
-    return ReadinessVerdicts.plannedCosts(status).isEmpty()
+    if (!ReadinessVerdicts.plannedCosts(status).isEmpty()) {
+      return "Replication works, but a failover has the known costs listed below.";
+    }
+    return status.path("data").isEmpty()
         ? "A failover now would lose nothing."
-        : "Replication works, but a failover has the known costs listed below.";
+        : "A failover now would lose no sessions. If the leader crashes, datasets lose the writes"
+            + " since their last replicated snapshot.";
   }
 
   private static String noQuorum(JsonNode status) {

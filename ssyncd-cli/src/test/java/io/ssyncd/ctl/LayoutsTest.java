@@ -252,6 +252,19 @@ class LayoutsTest {
   }
 
   @Test
+  void aHealthyVerdictNamesWhatDatasetsLoseInACrash() {
+    ObjectNode status = healthy(3, 1);
+    status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
+    assertThat(Headline.of(new Answer(Exit.OK, status))).contains("lose nothing");
+
+    status.putArray("data").addObject().put("name", "www");
+
+    assertThat(Headline.of(new Answer(Exit.OK, status)))
+        .contains("datasets lose")
+        .doesNotContain("lose nothing");
+  }
+
+  @Test
   void whoHoldsAnUpgradeUpIsNamed() {
     ObjectNode status = healthy(3, 1);
     status.putArray("awaited").add("lb3");

@@ -41,7 +41,7 @@ final class CheckQuorum {
   void tick(long now) {
     boolean leads = context.getRole() == RaftServer.Role.LEADER;
     if (silence.tooLong(!leads || majorityResponds.getAsBoolean(), now)) {
-      log.warn(
+      log.info(
           "This leader has had no response from a quorum for {} ms and is stepping down.",
           patience.toMillis());
       context.setLeader(null);

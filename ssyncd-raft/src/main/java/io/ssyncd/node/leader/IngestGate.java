@@ -63,6 +63,6 @@ final class IngestGate {
     if (closed) {
       return "the daemon is shutting down";
     }
-    return quorum ? "another host holds the VIP" : "there is no quorum";
+    return quorum ? "this host does not hold the VIP" : "there is no quorum";
   }
 }

@@ -110,7 +110,7 @@ class AtomixMembersTest extends MembersContract {
       log.start(new io.ssyncd.log.RecordingMachine(), new io.ssyncd.log.RecordingListener());
       try {
         await().atMost(LogCluster.PATIENCE).until(() -> log.outside() != null);
-        assertThat(log.outside()).contains("not a member of this cluster");
+        assertThat(log.outside()).contains("ssyncdctl member add mallory");
         await()
             .atMost(LogCluster.PATIENCE)
             .until(
