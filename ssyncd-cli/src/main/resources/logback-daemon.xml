@@ -1,5 +1,5 @@
 <!--
-  With -d there is no standard error to log to: the file that the environment names, cut into four.
+  With -d, the daemon logs to the file in SSYNCD_LOG_FILE, and keeps three rotated files.
 -->
 <configuration>
   <statusListener class="ch.qos.logback.core.status.NopStatusListener"/>

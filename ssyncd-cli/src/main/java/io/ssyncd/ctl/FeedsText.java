@@ -81,7 +81,7 @@ final class FeedsText {
     if (!row.source().path("connected").asBoolean()) {
       return "NOT CONNECTED";
     }
-    return row.sink().hasNonNull("lastError") ? "WRITE FAILED; see --verbose" : "connected";
+    return row.sink().hasNonNull("lastError") ? "WRITE FAILED; see --verbose" : "OK";
   }
 
   private Grid details(List<Row> rows) {

@@ -136,7 +136,7 @@ final class StatusText {
   /** With {@code gate = strict}, ssyncd keeps every standby in FAULT. That is not a fault. */
   private static String fault(JsonNode keepalived) {
     if (keepalived.path("track").asInt() <= TRACK_FAULT) {
-      return "; keepalived stands by on this host: " + keepalived.path("trackWhy").asText();
+      return "; ssyncd keeps the VIP off this host: " + keepalived.path("trackWhy").asText();
     }
     for (Map.Entry<String, JsonNode> each : keepalived.path("instances").properties()) {
       if (each.getValue().asText().equals("FAULT")) {

@@ -243,7 +243,7 @@ class LayoutsTest {
     assertThat(text)
         .startsWith("HEALTHY: ")
         .contains("Leader   lb1", "1 more member may fail")
-        .containsPattern("http f1 +1000 connected")
+        .containsPattern("http f1 +1000 OK")
         .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
     assertThat(StatusText.of(new Answer(Exit.OK, healthy(3, 1)), NOW, 10, true))

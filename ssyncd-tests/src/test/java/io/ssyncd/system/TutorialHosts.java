@@ -40,7 +40,7 @@ final class TutorialHosts implements AutoCloseable {
       """
       set -e
       apt-get install --no-install-recommends default-jre-headless
-      apt-get install --download-only conntrack keepalived nftables curl busybox
+      apt-get install --download-only conntrack keepalived nftables curl busybox nano
       mkdir -p /usr/share/ssyncd/lib
       cd /usr/share/ssyncd/lib
       echo exit >archive.sh

@@ -165,7 +165,7 @@ final class Admission {
     if (heard.size() < needed) {
       waiting =
           String.format(
-              "%s has lost its Raft log and cannot rejoin safely until %d of the members %s are"
+              "%s is new or has lost its Raft log, so it waits until %d of the members %s are"
                   + " reachable (reachable now: %d)",
               config.member(), needed, voters, heard.size());
       return;

@@ -1,0 +1,49 @@
+package io.ssyncd.cli;
+
+import ch.qos.logback.classic.pattern.ClassicConverter;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.util.LevelToSyslogSeverity;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts a log line with its syslog priority, such as {@code <4>}, if standard error is the systemd
+ * journal. The journal removes the prefix, and {@code journalctl -p warning} then finds the line.
+ */
+public final class JournalPriority extends ClassicConverter {
+  private final boolean journal;
+
+  /** Logback calls this constructor. */
+  public JournalPriority() {
+    this(System.getenv("JOURNAL_STREAM"), Path.of("/proc/self/fd/2"));
+  }
+
+  /**
+   * Children of a service inherit the variable even if their output is redirected, so
+   * systemd.exec(5) requires a comparison with the actual stream.
+   *
+   * @param journalStream the journal connection as {@code DEVICE:INODE}; null outside systemd
+   */
+  JournalPriority(@Nullable String journalStream, Path standardError) {
+    journal = journalStream != null && identifies(journalStream, standardError);
+  }
+
+  private boolean identifies(String journalStream, Path stream) {
+    try {
+      Map<String, Object> ids = Files.readAttributes(stream, "unix:dev,ino");
+      return journalStream.equals(ids.get("dev") + ":" + ids.get("ino"));
+    } catch (IOException e) {
+      // Logback is still starting, so this cannot go to the log.
+      System.err.println("ssyncd: Log lines will have no journal priority: " + e);
+      return false;
+    }
+  }
+
+  @Override
+  public String convert(ILoggingEvent event) {
+    return journal ? "<" + LevelToSyslogSeverity.convert(event) + ">" : "";
+  }
+}
