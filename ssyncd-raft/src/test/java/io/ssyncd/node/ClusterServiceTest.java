@@ -164,7 +164,7 @@ class ClusterServiceTest {
     assertThat(sums.get("a").link.propose(one(5)))
         .failsWithin(PATIENCE)
         .withThrowableThat()
-        .withMessageContaining("waiting for c");
+        .withMessageContaining("Waiting for: c");
     assertThat(sums.get("b").sum).hasValue(0);
   }
 }

@@ -100,7 +100,7 @@ class DigestsTest {
                     .singleElement()
                     .extracting(Warning::text)
                     .asString()
-                    .contains("a, b against c")
+                    .contains("a, b versus c")
                     .contains("in http f1");
               });
     }

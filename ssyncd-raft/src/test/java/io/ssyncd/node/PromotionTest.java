@@ -52,8 +52,12 @@ class PromotionTest extends PromotionFixture {
     cluster.f1("b").see(session("own", 9_000));
     cluster.lead("b");
     cluster.awaitCounts(2);
-    assertThat(cluster.node("a").table().get(session("k0", 0).key()))
-        .isEqualTo(session("k0", 9_000));
+    // The two sessions can be committed in separate batches.
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> cluster.node("a").table().get(session("k0", 0).key()),
+            session("k0", 9_000)::equals);
   }
 
   @Test

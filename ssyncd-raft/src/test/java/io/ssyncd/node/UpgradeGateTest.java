@@ -156,7 +156,7 @@ class UpgradeGateTest {
         .failsWithin(PATIENCE)
         .withThrowableThat()
         .withMessageContaining("custom records")
-        .withMessageContaining("waiting for c");
+        .withMessageContaining("Waiting for: c");
 
     start("c");
     await().atMost(PATIENCE).until(() -> cluster.node("c").table().get(key) != null);

@@ -52,7 +52,7 @@ class DigestComparisonTest {
     DigestReport report =
         DigestComparison.of(List.of(told("a", 7, A), told("b", 7, B, true, true)), 0);
     assertThat(results(report)).containsExactly(Result.DIFFERS, Result.EQUAL);
-    assertThat(DigestComparison.difference(report)).isEqualTo("a against b");
+    assertThat(DigestComparison.difference(report)).isEqualTo("a versus b");
   }
 
   @Test
