@@ -27,13 +27,15 @@ public record Displaced(
     ROLLED_BACK("the file set was rolled back to version %d"),
     FIRST_VERSION("the file existed before this member received its first version (%d)"),
     EMPTIED("most files were missing, so the directory was refilled with version %d"),
-    REPLACED("files restore or files write --from replaced it with version %d"),
-    LAST_KNOWN("files restore --last-known replaced it with version %d"),
+    REPLACED("the command files restore or files write --from replaced it with version %d"),
+    LAST_KNOWN("the command files restore --last-known replaced it with version %d"),
     CHECK_FAILED("the local edits did not pass the check together with version %d"),
     RELOAD_FAILED("the service could not reload version %d together with the local edits"),
-    INTERRUPTED("it was found while resuming the interrupted installation of version %d"),
-    EDITED_HERE("version %d made that change while this member had a conflicting edit"),
-    BEING_WRITTEN("it was being written when version %d replaced it");
+    INTERRUPTED("ssyncd found the edit while resuming the interrupted installation of version %d"),
+    EDITED_HERE(
+        "another member published that change as version %d while this member had a conflicting"
+            + " edit"),
+    BEING_WRITTEN("a program was still writing the file when version %d replaced it");
 
     private final String format;
 

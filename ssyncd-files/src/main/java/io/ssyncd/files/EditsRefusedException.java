@@ -9,7 +9,10 @@ public final class EditsRefusedException extends IOException {
   private final boolean busy;
 
   public EditsRefusedException(RefusedException cause) {
-    super("the unpublished edits on this member block the reload: " + cause.getMessage(), cause);
+    super(
+        "the unpublished edits on this member prevent the service from being reloaded: "
+            + cause.getMessage(),
+        cause);
     this.busy = cause.reason() == RefusedException.Reason.BUSY;
   }
 

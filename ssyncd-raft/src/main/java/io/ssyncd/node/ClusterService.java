@@ -56,7 +56,8 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
         .forEach(
             subject ->
                 subjects.put(
-                    subject, Readiness.unavailable("the member cannot activate its copy")));
+                    subject,
+                    Readiness.unavailable("the member cannot make its replica of this data live")));
     return subjects;
   }
 

@@ -205,8 +205,8 @@ final class LocalSet {
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
             + " MB of free space is less than data.min-free. Old generations are deleted, and"
-            + " replication is paused. Deleted files free their space only after you run ssyncdctl"
-            + " data snapshot and ssyncdctl data pull");
+            + " replication is paused. If you delete files to make space, snapshots still hold"
+            + " their data until you run ssyncdctl data snapshot and ssyncdctl data pull");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

@@ -138,8 +138,8 @@ final class Takeover {
             throw e;
           }
           log.warn(
-              "Dataset {}: cannot pull from {}, so the dataset goes live without any newer data"
-                  + " from that member: {}",
+              "Dataset {}: cannot pull from {}, so the dataset goes live here and lacks any newer"
+                  + " data that only that member has: {}",
               local.name,
               member,
               e.getMessage());

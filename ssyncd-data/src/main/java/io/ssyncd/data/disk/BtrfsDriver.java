@@ -129,8 +129,8 @@ final class BtrfsDriver implements DataDriver {
             .toList();
     if (!inherited.isEmpty()) {
       log.warn(
-          "The snapshots {} of {} share a received UUID. They cannot be replicated, so they become"
-              + " preserved copies.",
+          "The snapshots {} of {} share a received UUID. They cannot be replicated, so ssyncd keeps"
+              + " them as preserved copies.",
           inherited,
           live);
       setAside(inherited, epoch);

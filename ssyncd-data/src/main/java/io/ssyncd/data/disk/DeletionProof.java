@@ -42,7 +42,7 @@ final class DeletionProof {
         !from.isEmpty()
             && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
     return new DeletionProof(name.snapshot(), List.of())
-        .unless(name.epoch() == 0, "it was never a generation")
+        .unless(name.epoch() == 0, "it is a snapshot that ssyncd never published as a generation")
         .unless(!succeeded, "no later generation is on this disk")
         .unless(ambiguous, "another snapshot has the same id");
   }

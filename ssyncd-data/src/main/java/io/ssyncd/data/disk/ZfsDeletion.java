@@ -74,7 +74,7 @@ final class ZfsDeletion {
             .unless(pinned(ahead, pool.origins()))
             .unless(changes(part));
     if (!proof.holds()) {
-      log.warn("{}. It is not rolled back.", proof);
+      log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
       return false;
     }
     zfs.destroy(proof, "rollback", "-r", to.name());

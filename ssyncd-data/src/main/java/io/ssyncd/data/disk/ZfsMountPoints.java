@@ -151,7 +151,7 @@ final class ZfsMountPoints {
     for (String stray : strays) {
       Path parent = Path.of(stray).getParent();
       if (parent == null || mounts.stream().anyMatch(mount -> mount.point().equals(stray))) {
-        reasons.add("another file system with files is mounted at " + stray);
+        reasons.add("another non-empty file system is mounted at " + stray);
       } else if (!Files.isWritable(file(parent))
           || (Files.exists(file(Path.of(stray))) && !Files.isWritable(file(Path.of(stray))))) {
         reasons.add(

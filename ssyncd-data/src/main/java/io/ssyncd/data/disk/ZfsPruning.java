@@ -108,7 +108,7 @@ final class ZfsPruning {
         superseded(last)
             .unless(
                 generations(parts).stream().anyMatch(each -> each.epoch() == 0),
-                "it has a snapshot that was never a generation");
+                "it has a snapshot that ssyncd never published as a generation");
     for (ZfsPart part : parts) {
       proof = proof.unless(new ZfsDeletion(pool).changes(part));
     }

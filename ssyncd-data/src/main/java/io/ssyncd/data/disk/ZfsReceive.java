@@ -36,7 +36,9 @@ final class ZfsReceive {
     private static final long serialVersionUID = 1;
 
     SnapshotRace(String dataset, DataException cause) {
-      super("another tool took a snapshot of " + dataset + " as a transfer ended", cause);
+      super(
+          "another tool took a snapshot of " + dataset + " just as a transfer was finishing",
+          cause);
     }
   }
 
@@ -73,7 +75,7 @@ final class ZfsReceive {
       if (obstacle != null) {
         throw new DataException(
             DataException.Reason.FAILED,
-            "another tool took a snapshot during the transfer, which ZFS therefore rejects. Exclude"
+            "another tool took a snapshot during the transfer, so ZFS rejects the transfer. Exclude"
                 + " "
                 + pool.copies
                 + " from that tool: "

@@ -89,7 +89,7 @@ final class Agreement {
         ? ""
         : "this member cannot confirm that the 'only' setting is the same on "
             + String.join(", ", unknown)
-            + ", so publishing could delete unselected files. Start ssyncd with the same patterns"
-            + " on every member";
+            + ", so publishing could delete files that this member's patterns do not select. Start"
+            + " ssyncd with the same patterns on every member";
   }
 }

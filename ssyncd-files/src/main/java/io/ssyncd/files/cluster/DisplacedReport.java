@@ -51,7 +51,7 @@ record DisplacedReport(int count, List<String> newest) {
     if (each.hasCopy()) {
       return "the edit of "
           + each.path()
-          + " was displaced because "
+          + " was overwritten because "
           + each.reason()
           + ". The conflict copy is "
           + root

@@ -306,8 +306,8 @@ final class MemberSteps {
   private void reloadWithoutEdits(SetVersion current, Cause cause, Exception why)
       throws IOException, RefusedException {
     log.warn(
-        "File set {}: version {} cannot be reloaded together with the local edits, so the edits"
-            + " become conflict copies: {}",
+        "File set {}: the service failed to reload version {} together with the local edits, so the"
+            + " edits are moved to conflict copies: {}",
         name,
         current.number(),
         Shared.reason(why));

@@ -78,7 +78,8 @@ final class Preparation {
       if (version.state() == State.STAGED
           && proposals.isWithdrawn(shared.table().of(name), version)) {
         throw new RefusedException(
-            RefusedException.Reason.CONFLICT, "files restore --last-known cancelled this version");
+            RefusedException.Reason.CONFLICT,
+            "the command files restore --last-known cancelled this version");
       }
       stage(number, shared.contents().adding(() -> fetch(version, keepOutgoing)));
       accepted = number;

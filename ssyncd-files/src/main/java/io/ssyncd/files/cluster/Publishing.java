@@ -303,8 +303,8 @@ final class Publishing {
               Reason.CONFLICT,
               "version "
                   + before.number()
-                  + " was rolled back, and later edits of its files became conflict copies. Cause"
-                  + " of the rollback: "
+                  + " was rolled back, and local edits made on top of that version were saved as"
+                  + " conflict copies. Cause of the rollback: "
                   + before.why()),
           next.done());
     } else {

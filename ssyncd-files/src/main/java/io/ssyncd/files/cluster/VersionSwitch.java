@@ -128,7 +128,7 @@ final class VersionSwitch {
         "File set {}: version {}, published by {}, is live.", name, next.number(), next.author());
     if (aside) {
       log.warn(
-          "File set {}: version {} displaced local edits. They are saved as conflict copies in"
+          "File set {}: version {} overwrote local edits. They are saved as conflict copies in"
               + " .ssyncd/aside.",
           name,
           next.number());

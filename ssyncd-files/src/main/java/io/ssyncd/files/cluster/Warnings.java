@@ -75,7 +75,7 @@ final class Warnings {
     if (report.count() > lines.size()) {
       lines.add(
           (report.count() - lines.size())
-              + " older edits were also displaced. Their conflict copies are in .ssyncd/aside");
+              + " older edits were also overwritten. Their conflict copies are in .ssyncd/aside");
     }
     return lines.stream()
         .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
@@ -171,7 +171,7 @@ final class Warnings {
     if (!aside.isEmpty()) {
       add(
           WarningCatalogue.FILES_ASIDE,
-          "this member keeps conflict copies of displaced edits in "
+          "this member keeps conflict copies of overwritten local edits in "
               + aside.get(0)
               + (aside.size() > 1 ? " and " + (aside.size() - 1) + " other directories" : ""));
     }

@@ -195,7 +195,7 @@ final class Aside {
     records.remove(redundant);
     for (Displaced each : redundant) {
       log.info(
-          "The displaced edit of {} is now part of version {}, so its conflict copy is deleted.",
+          "Deleting the conflict copy of {}, because version {} now contains the same edit.",
           each.path(),
           version);
       deleteWithEmptyParents(root.resolve(each.copy()));
@@ -281,8 +281,8 @@ final class Aside {
     for (Path each : found.subList(Math.min(most, found.size()), found.size())) {
       steps.next("forget " + each.getFileName());
       log.warn(
-          "Deleting the old conflict copies in {}, because there are more such directories than the"
-              + " file set's keep setting allows.",
+          "Deleting the old conflict copies in {}, because the number of conflict copy directories"
+              + " exceeds the file set's 'keep' setting.",
           each);
       StagedTree.deleteAll(each);
     }

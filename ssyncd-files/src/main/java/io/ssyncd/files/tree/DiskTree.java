@@ -356,7 +356,7 @@ public final class DiskTree implements LocalTree {
         throw new EditsRefusedException(e);
       }
       log.debug(
-          "File set {}: the local edits cannot be published, but they do not block the reload.",
+          "File set {}: the local edits cannot be published, but the service is reloaded anyway.",
           set.name(),
           e);
     }

@@ -98,8 +98,8 @@ final class FirstComer implements Introductions {
           Introduced.Code.OPERATOR,
           as,
           who.address().text()
-              + " is not a member's address, and only the first host can join automatically; to add"
-              + " this host, run `ssyncdctl member add "
+              + " is not a member's address, and only the first host that requests to join is added"
+              + " automatically; to add this host, run `ssyncdctl member add "
               + as
               + " "
               + who.address().text()

@@ -66,8 +66,8 @@ final class Liveness {
   private void stand() {
     if (context.getRole() == RaftServer.Role.FOLLOWER && !leaderIsHeard()) {
       log.warn(
-          "No leader is reachable. This member is starting an election although it has not yet"
-              + " applied the Raft log up to index {}.",
+          "No leader is reachable. This member would normally wait until it has applied the Raft"
+              + " log up to index {}, but is starting an election now.",
           context.getFirstCommitIndex());
       context.transition(RaftServer.Role.CANDIDATE);
     }

@@ -128,7 +128,7 @@ final class MemberChanges {
     rest.keySet().removeIf(other -> !votes(configured.get(other)));
     if (rest.values().stream().allMatch(MemberAddress::witness)) {
       return MemberChangeResult.refused(
-          name + " is the last voter that is not a witness and cannot be removed");
+          name + " cannot be removed, because it is the last voter that is not a witness");
     }
     return force || !votes(configured.get(name)) ? null : majority(name, rest);
   }

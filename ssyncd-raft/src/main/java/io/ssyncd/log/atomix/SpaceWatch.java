@@ -64,7 +64,7 @@ final class SpaceWatch implements Runnable {
       return;
     }
     low = Optional.of(why);
-    log.error("This member will hand over any leadership and stop, because {}.", why);
+    log.error("This member will stop, after a handover if it is the leader, because {}.", why);
     Thread stopper =
         new Thread(
             () -> {

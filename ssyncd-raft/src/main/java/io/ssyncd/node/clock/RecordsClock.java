@@ -142,8 +142,9 @@ public final class RecordsClock {
     if (known && Math.abs(now - aheadOfSteadyMs) >= HostClock.LEAST_JUMP.toMillis() && !wasSet) {
       wasSet = true;
       log.warn(
-          "The clock of leader {} jumped by {} ms. The ages of kernel table entries are not"
-              + " corrected for clock offset until another member becomes leader.",
+          "The clock of leader {} jumped by {} ms. Until another member becomes leader, this host"
+              + " does not adjust the timestamps of xt_recent and nftables records for that clock's"
+              + " offset.",
           collector,
           now - aheadOfSteadyMs);
     }
@@ -173,8 +174,8 @@ public final class RecordsClock {
     if (ahead != 0 && Math.abs(ahead - saidMs) >= WORTH_SAYING_MS) {
       saidMs = ahead;
       log.info(
-          "Kernel table entries carry timestamps from {}, whose clock is {} ms ahead of this host's"
-              + " (+/- {} ms). Their ages are corrected by that offset.",
+          "The xt_recent and nftables records carry timestamps from {}, whose clock is {} ms ahead"
+              + " of this host's (+/- {} ms). This host corrects the timestamps by that offset.",
           collector,
           ahead,
           error.toNanos() / 1e6);

@@ -176,7 +176,8 @@ public final class LocalFeed {
                 ended(write, order, whom, Cause.of(error));
               } else if (write.isCalledOff()) {
                 log.info(
-                    "{}: A write to Pound or the kernel was cancelled too late and has completed.",
+                    "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
+                        + " completed anyway.",
                     feed);
               } else if (!order.dryRun()) {
                 boolean whole = order.scopes().isEmpty() || feed.kind().isProxy();
@@ -280,7 +281,9 @@ public final class LocalFeed {
       ingesting = true;
     } catch (IOException | RuntimeException e) {
       log.error(
-          "{}: Reading local changes could not be started, so they are not replicated.", feed, e);
+          "{}: The daemon could not start reading local changes, so they are not replicated.",
+          feed,
+          e);
       health.failed(this, "reading local changes could not be started: " + e);
       stopSource();
     }

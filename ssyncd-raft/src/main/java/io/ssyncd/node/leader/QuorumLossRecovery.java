@@ -141,7 +141,7 @@ public final class QuorumLossRecovery {
       first = true;
       log.info(
           "The replicated state is empty and this member receives the traffic, so it will request"
-              + " leadership.");
+              + " leadership to replicate its local sessions.");
     }
   }
 

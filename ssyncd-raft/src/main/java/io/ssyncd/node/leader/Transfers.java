@@ -234,7 +234,9 @@ public final class Transfers {
     warnOfDeaf(leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !handingOn && now - notBefore >= 0) {
       log.warn(
-          "This leader is not ready ({}). {} is better prepared.", readiness.describe(), successor);
+          "This leader is not ready ({}). {} is better prepared to serve clients.",
+          readiness.describe(),
+          successor);
       handOn(successor, policy.handoverStarted(), askPause.next());
     }
   }

@@ -83,7 +83,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
           } else if (name.startsWith(OTHER_PREFIX)) {
             subjects.put(
                 name.substring(OTHER_PREFIX.length()),
-                Readiness.unavailable("the member cannot activate its copy"));
+                Readiness.unavailable("the member cannot make its replica of this data live"));
           } else {
             subjects.put(FARM_PREFIX + name, ofFarm(problem));
           }

@@ -211,7 +211,8 @@ public final class TrackUpdater {
       if (leadershipReturn.isPending(view, vip)) {
         return new TrackPolicy.Told(
             TrackFile.STANDING_BY,
-            "this member was just elected, and the VIP holder may still be healthy");
+            "this member was just elected, but does not take the VIP yet because the VIP holder may"
+                + " still be healthy");
       }
       hold.serving();
       return own;
@@ -279,9 +280,12 @@ public final class TrackUpdater {
     }
     List<String> silent = members.neverHeard();
     if (!silent.isEmpty()) {
-      return String.join(", ", silent) + " may be serving clients but has never been reachable";
+      return String.join(", ", silent)
+          + " has never been reachable from this member, and may be serving clients";
     }
-    return raft.status().quorum() ? null : "without a quorum, the serving member is unknown";
+    return raft.status().quorum()
+        ? null
+        : "without a quorum, this member cannot tell which member serves clients";
   }
 
   private @Nullable String whatIsNotKnownToBeWell() {

@@ -34,7 +34,8 @@ public enum WarningCatalogue {
       "No changes can be committed, because a majority of the members is unreachable or too slow.",
       "Start the missing members. Meanwhile the VIP holder restores sessions from its local replica"
           + " after `promotion.deadline`. If neither `promotion.vip` nor `notify-fifo` identifies"
-          + " the VIP holder, run `ssyncdctl write all --last-known` on that balancer.",
+          + " the VIP holder, run `ssyncdctl write all --last-known` on the balancer that receives"
+          + " the traffic.",
       WarningField.LAST_KNOWN) {
     @Override
     public String advice(Warning warning) {
@@ -166,7 +167,7 @@ public enum WarningCatalogue {
           + " members and the affected farms, tables or maps.",
       "`ssyncdctl digest` compares again, and `ssyncdctl diff MEMBER MEMBER` lists the records."
           + " Stop the member that differs from the majority, empty its data directory and start"
-          + " it. It then copies the state from the others."),
+          + " it. That member then copies the state from the others."),
   RESTORE_UNFINISHED(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -193,8 +194,8 @@ public enum WarningCatalogue {
       "This member served clients without a quorum",
       "Restore the quorum. This member then replicates its new sessions.",
       "This member served clients without a quorum, so it holds sessions that are not replicated."
-          + " When the quorum returns, it requests leadership to replicate them. If Pound fails or"
-          + " restarts meanwhile, its sessions are restored.",
+          + " When the quorum returns, it requests leadership to replicate them. If Pound restarts"
+          + " meanwhile, the daemon restores Pound's sessions.",
       "Start the missing members, and do not move the VIP until the warning clears."),
   CERTIFICATE_EXPIRES(
       Topic.CLUSTER,
@@ -212,8 +213,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The new TLS files cannot be used",
       "Fix the certificate and key files that cluster.tls names.",
-      "The files of `cluster.tls` changed and cannot be used. The previous certificate stays in use"
-          + " until it expires.",
+      "The certificate or key files in `cluster.tls` have changed, and the new files cannot be"
+          + " used. The previous certificate stays in use until it expires.",
       "Fix the file that the message names."),
   PLAIN_TEXT(
       Topic.CLUSTER,
@@ -263,8 +264,9 @@ public enum WarningCatalogue {
       "Pound does not respond",
       "If Pound stays hung, restart it.",
       "Pound accepted a request on its session socket and has not responded.",
-      "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. Where"
-          + " Pound has a monitor process, `kill -9` on its worker is enough."),
+      "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. If Pound"
+          + " has a monitor process, run `kill -9` on Pound's worker process instead, and the"
+          + " monitor starts a new worker."),
   POUND_GARBAGE(
       Topic.POUND,
       Severity.DEGRADED,
@@ -318,7 +320,7 @@ public enum WarningCatalogue {
     @Override
     public String advice(Warning warning) {
       if ("false".equals(WarningField.MONITOR.of(warning))) {
-        return "Restart that Pound. It has no monitor, so kill -9 would stop it.";
+        return "Restart that Pound. It has no monitor process to replace a killed worker.";
       }
       String pid = WarningField.PID.of(warning);
       return pid == null
@@ -346,8 +348,8 @@ public enum WarningCatalogue {
           + " Pound runs. If the VIP follows the leader (`promotion.track-file`), other members are"
           + " preferred as leader. `ssyncdctl switch master` on the affected member needs `--force`"
           + " while another member is better prepared.",
-      "Run `status` on that member for the cause. Restart its Pound while another member serves,"
-          + " which affects no client."),
+      "Run `status` on that member for the cause. Restart its Pound. The restart affects no client"
+          + " while another member serves."),
   CONFIGURATION_NEWER_THAN_PROCESS(
       Topic.POUND,
       Severity.DEGRADED,
@@ -357,9 +359,9 @@ public enum WarningCatalogue {
       "A farm's `pound.cfg` changed after Pound started and before this daemon read it, so Pound's"
           + " running configuration is unknown. Its sessions are replicated by the position of"
           + " their service and backend instead of by name. No sessions are written to that Pound.",
-      "Restart that Pound. On a standby, do so at once, because no client is affected. Until then,"
-          + " do not reorder `pound.cfg` on any balancer: a session could be assigned to another"
-          + " service's backend with the same address."),
+      "Restart that Pound. On a standby, you can restart Pound at once without affecting clients."
+          + " Until then, do not reorder `pound.cfg` on any balancer: a session could be assigned"
+          + " to another service's backend with the same address."),
   RESTART_PENDING(
       Topic.POUND,
       Severity.DEGRADED,
@@ -378,8 +380,9 @@ public enum WarningCatalogue {
       "Use the same services, session settings and backends on all members.",
       "A farm's `pound.cfg` differs between members in settings that affect sessions: listener"
           + " ports, services and the requests they match, session type, ID and TTL, or backends.",
-      "Make these settings equal, and restart each Pound whose file changed. Order, listener"
-          + " addresses, certificates, timeouts and logging may differ."),
+      "Make these settings equal, and restart each Pound whose file changed. The order of the"
+          + " blocks, listener addresses, certificates, timeouts and logging are allowed to"
+          + " differ."),
   CONFIGURATION_ERROR(
       Topic.POUND,
       Severity.DEGRADED,
@@ -427,10 +430,10 @@ public enum WarningCatalogue {
       "Sessions of Pound's global services are not replicated",
       "Move these services into a listener in pound.cfg.",
       "Pound does not report which global service (one outside any listener) a session belongs to,"
-          + " so these sessions are not replicated. Sessions on the first backend of the first"
-          + " service are also not replicated if a global service has a backend with the same"
-          + " address, because ssyncd cannot tell the two apart. `ssyncd_sessions_untold_total`"
-          + " counts the affected sessions.",
+          + " so these sessions are not replicated. The first backend of the first service is also"
+          + " affected if a global service has a backend with the same address. ssyncd cannot tell"
+          + " the sessions of those two backends apart, so it replicates neither."
+          + " `ssyncd_sessions_untold_total` counts the affected sessions.",
       "Move these services into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
       Topic.POUND,
@@ -447,7 +450,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "poundctl failed",
-      "Check http.farms.FARM.poundctl. Writes are still verified.",
+      "Check the program that the setting http.farms.FARM.poundctl names.",
       "ssyncd runs `poundctl` to verify its writes to Pound. The program failed, or ssyncd refuses"
           + " to run it because it is world-writable. Writes are still verified through the session"
           + " socket.",
@@ -468,15 +471,16 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A standby's Pound is not up to date",
-      "Wait if just started. Otherwise move the VIP to the leader.",
+      "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
       "The standby sync (`http.materialise`) to a Pound is paused or incomplete. With `http.adopt ="
           + " never`, the sync pauses while that Pound has traffic or this host holds the VIP. If"
           + " the VIP holder is unknown, it also pauses just after this member loses leadership."
           + " The sync is incomplete just after the daemon or Pound has started. A failover to this"
           + " member would wait for the missing sessions.",
-      "Move the VIP to the leader, or leadership to the VIP holder. The pause ends 5 s after the"
-          + " last traffic or after this member was last the leader. After a start, wait for the"
-          + " warning to clear before you put the next balancer into maintenance mode."),
+      "Move the VIP to the leader, or leadership to the VIP holder. The standby sync resumes 5 s"
+          + " after this Pound's last client traffic, or 5 s after this member lost leadership. If"
+          + " this member's daemon or Pound has just started, wait for the warning to clear before"
+          + " you put the next balancer into maintenance mode."),
   SINK_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
@@ -494,9 +498,9 @@ public enum WarningCatalogue {
       "Some records could not be restored on this host",
       "Run ssyncdctl write all --dry-run for the records and reasons.",
       "Some records of the last write were refused, or had a different value when read back. The"
-          + " warning clears after a complete write, when Pound restarts, when another member"
-          + " becomes leader, or when all records from the time of that write have expired or been"
-          + " renewed.",
+          + " warning clears after a complete write, when Pound restarts, or when another member"
+          + " becomes leader. It also clears once every record that existed at that write has"
+          + " expired or been used again.",
       "`ssyncdctl write all --dry-run` lists the records and reasons. Usually this host's"
           + " `pound.cfg` or rules differ from those of the other members."),
   PROMOTION_LATE(
@@ -516,18 +520,19 @@ public enum WarningCatalogue {
       "Some records would not be restored after a failover",
       "Enable or start the farm or record kind here, and check promotion.write.",
       "The cluster holds records that this member would not restore after a failover. Their farm or"
-          + " record kind is stopped, is not configured on this host, or is excluded from"
-          + " `promotion.write`.",
+          + " record kind was stopped with `ssyncdctl stop`, is not configured on this host, or is"
+          + " excluded from `promotion.write`.",
       "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
-          + " `promotion.write`. Use `clear` only if the records are obsolete on all members."),
+          + " `promotion.write`. If no member needs the records any more, delete them with"
+          + " `ssyncdctl clear`."),
   CLEAR_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Cleared records remain in the kernel",
-      "Repeat the clear or purge, or the records will be replicated again.",
-      "Records that `clear` or `purge` removed are still in this host's kernel. The message gives"
-          + " the cause.",
+      "Run ssyncdctl clear or purge again, or the records are replicated again.",
+      "Records that `ssyncdctl clear` or `purge` removed from the replicated state are still in"
+          + " this host's kernel. The message gives the cause.",
       "Run `clear` or `purge` again. Otherwise the records are replicated again when this member"
           + " becomes leader."),
   TABLE_FULL(
@@ -573,8 +578,8 @@ public enum WarningCatalogue {
       "A kernel table or map was recreated empty",
       "Find out which program reloads the firewall rules so often.",
       "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
-          + " The daemon restores its records, at most once every 10 s. In contrast, records that"
-          + " you delete from an existing table or map stay deleted.",
+          + " The daemon restores its records, at most once every 10 s. The daemon does not restore"
+          + " records that you delete from an existing table or map.",
       "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
@@ -591,7 +596,8 @@ public enum WarningCatalogue {
       "An xt_recent table is missing",
       "Load the same iptables rules as on the other members.",
       "The cluster has entries for a table that no rule on this host uses, or that `recent.tables`"
-          + " excludes. The entries stay in the cluster and are not written.",
+          + " excludes. The entries stay in the replicated state, but are not written to this"
+          + " host's kernel.",
       "Load the same rules as on the other members. If the farm no longer exists, run `ssyncdctl"
           + " clear recent TABLE`."),
   TABLE_LIMIT(
@@ -666,8 +672,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The conntrack tool is not running",
       "Check that the daemon has CAP_NET_ADMIN; modprobe nf_conntrack_netlink.",
-      "The tool in `recent.conntrack` does not run, so new clients are only detected when the"
-          + " tables are polled.",
+      "The tool in `recent.conntrack` does not run, so ssyncd detects new clients later, at its"
+          + " next poll of the xt_recent tables.",
       "The message gives the cause. The tool needs CAP_NET_ADMIN and the kernel's"
           + " `nf_conntrack_netlink`."),
   CONNTRACK_SILENT(
@@ -676,8 +682,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "conntrack reports no new clients",
       "Run sysctl net.netfilter.nf_conntrack_events=1, or turn conntrack off.",
-      "New clients appear in the kernel's tables, but conntrack has reported none. They are"
-          + " detected by polling, about 0.2 s later.",
+      "New clients appear in the kernel's tables, but conntrack has reported none. ssyncd still"
+          + " detects the clients by polling, about 0.2 s later.",
       "The message gives the cause. Run `sysctl net.netfilter.nf_conntrack_events=1`. If no rule"
           + " uses conntrack, or all packets of these clients are dropped, set `recent.conntrack ="
           + " off`."),
@@ -688,8 +694,9 @@ public enum WarningCatalogue {
       "An nftables map is missing",
       "Load the rules with nft -f FILE. Compare nft list maps with nft.maps.",
       "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
-          + " excludes. The elements stay in the cluster and are not written. The warning also"
-          + " appears if a name in `nft.maps` or `nft.backends` matches no map or set.",
+          + " excludes. The elements stay in the replicated state, but are not written to this"
+          + " host's kernel. The warning also appears if a name in `nft.maps` or `nft.backends`"
+          + " matches no map or set.",
       "Load the farm's rules with `nft -f FILE`, and enable `nftables.service` to load them at"
           + " boot. Compare the output of `nft list maps` with `nft.maps`. If the farm no longer"
           + " exists, run `ssyncdctl clear nft FAMILY TABLE MAP`. See"
@@ -700,8 +707,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "An nftables map is declared differently",
       "Compare nft -t list maps on all members, and use the same declaration.",
-      "A map on this host cannot hold the replicated elements, because it has different types, no"
-          + " timeout, or intervals. The message shows the local and the replicated declaration.",
+      "A map on this host cannot hold the replicated elements, because the map has different key or"
+          + " value types, has no timeout, or uses the `interval` flag. The message shows the local"
+          + " and the replicated declaration.",
       "Compare the output of `nft -t list maps` on all members, and declare the map identically."),
   NFT_MAP_FULL(
       Topic.KERNEL,
@@ -716,7 +724,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "nft.maps has a duplicate",
-      "Check whether the duplicate in nft.maps should be another map.",
+      "Remove the duplicate name from nft.maps, or correct it if it is a typo.",
       "`nft.maps` contains the same name twice. Only the log at startup and `ssyncd --check` report"
           + " this.",
       "Remove the duplicate, or correct it if you meant another map."),
@@ -738,9 +746,9 @@ public enum WarningCatalogue {
       "If this persists, move the VIP or run ssyncdctl switch backup.",
       "This member is the leader but does not hold the VIP, so it ingests no sessions. The message"
           + " names the VIP holder.",
-      "Wait first, because leadership moves to the holder after `promotion.hold-down`. If the"
-          + " warning persists, move the VIP or run `ssyncdctl switch backup`. If no member holds"
-          + " the VIP, keepalived's log gives the cause."),
+      "Wait first, because leadership moves to the VIP holder after the `promotion.hold-down`"
+          + " delay. If the warning persists, move the VIP or run `ssyncdctl switch backup`. If no"
+          + " member holds the VIP, keepalived's log gives the cause."),
   VIP_TWICE(
       Topic.VIP,
       Severity.DEGRADED,
@@ -749,8 +757,8 @@ public enum WarningCatalogue {
       "Check that keepalived runs on these hosts and that VRRP is not blocked.",
       "More than one host holds the VIP. The network is partitioned, or keepalived was killed and"
           + " did not remove the VIP. The message names the hosts.",
-      "Restore VRRP traffic between them. Where keepalived was killed, start it or run `ip addr"
-          + " del`."),
+      "Restore VRRP traffic between them. On a host where keepalived was killed, start keepalived"
+          + " or remove the VIP with `ip addr del`."),
   VIP_UNKNOWN(
       Topic.VIP,
       Severity.DEGRADED,
@@ -760,8 +768,8 @@ public enum WarningCatalogue {
       "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
           + " addresses, or `promotion.vip` is not set and keepalived has sent no notification"
           + " since the daemon started.",
-      "Set `promotion.vip`. Otherwise the warning clears with keepalived's next notification, which"
-          + " a reload alone may not trigger."),
+      "Set `promotion.vip`. Otherwise the warning clears with keepalived's next notification."
+          + " Reloading keepalived does not always send one."),
   VIP_REFUSED(
       Topic.VIP,
       Severity.DEGRADED,
@@ -778,8 +786,8 @@ public enum WarningCatalogue {
       "The VIP is flapping",
       "Read keepalived's log for the cause.",
       "The VIP came to this host and left it at least twice within one minute, or within ten times"
-          + " `promotion.hold-down` if that is longer. Leadership follows only a VIP that has"
-          + " stayed for `promotion.hold-down`.",
+          + " `promotion.hold-down` if that is longer. Leadership moves to the VIP holder only"
+          + " after the VIP has stayed on that host for the `promotion.hold-down` time.",
       "Read keepalived's log for the cause."),
   TRACK_FILE(
       Topic.VIP,
@@ -800,8 +808,8 @@ public enum WarningCatalogue {
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
           + " from keepalived.",
       "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. In"
-          + " that directive, add the user name `root` after the path. Otherwise keepalived 2.2.7"
-          + " loses the FIFO at each reload."),
+          + " that directive, add the user name `root` after the path. Without the user name,"
+          + " keepalived 2.2.7 removes the FIFO at a reload and does not create it again."),
   FILES_DIFFER(
       Topic.FILES,
       Severity.DEGRADED,
@@ -821,8 +829,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Local edits are not published",
       "Review with ssyncdctl files diff SET; publish with files write SET.",
-      "This host's files differ from the live version. An edit is waiting for `files write`"
-          + " (`collect = by-hand`) or for a quorum, or it was refused.",
+      "This host's files differ from the live version. Either ssyncd refused to publish an edit, or"
+          + " the edit is waiting for a quorum or, with `collect = by-hand`, for you to run `files"
+          + " write`.",
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
           + " restore SET --last-known` undoes it."),
   FILES_WITHHELD(
@@ -945,8 +954,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A dataset has not been started",
       "Make the member with the data the leader; run ssyncdctl data start SET.",
-      "A [dataset](../guides/datasets.md) is declared but has no generation yet. None of its data"
-          + " is copied or changed.",
+      "A [dataset](../guides/datasets.md) is declared, but its replication has not been started."
+          + " ssyncd does not copy or change its data.",
       "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
           + " SET`."),
   DATA_NOT_LIVE(
@@ -975,28 +984,29 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "An absent member will soon need a full dataset transfer",
-      "Start that member. After data.away it may need a full transfer.",
-      "An absent member can catch up by an incremental transfer only while its last generation is"
-          + " kept (`data.away`). That generation expires within one day or has expired.",
+      "Start that member before its absence exceeds the data.away setting.",
+      "An absent member can catch up by an incremental transfer only while the other members keep"
+          + " the last generation that it received. The `data.away` setting limits that time. That"
+          + " generation expires within one day or has expired.",
       "Start the member before the generation expires. Otherwise it needs a full transfer."),
   DATA_FULL(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The pool of a dataset is full",
-      "Free space in the pool: lower data.keep, or drop preserved copies.",
+      "To free up space, lower data.keep or run ssyncdctl data drop NAME.",
       "The pool has too little free space for the incoming data, or less than `data.min-free`. The"
           + " daemon removes old generations first, and then stops creating new ones.",
-      "Free space, for example with `ssyncdctl data drop NAME` or a lower `data.keep`. Replication"
-          + " then resumes. Deleting files frees no space while the newest generation still"
-          + " contains them. To replace that generation, run `data snapshot SET`, then `data pull"
-          + " SET` on each other balancer."),
+      "Make space in the pool: delete a preserved copy with `ssyncdctl data drop NAME`, or lower"
+          + " `data.keep`. Replication then resumes. Deleting files frees no space while the newest"
+          + " generation still contains them. To replace that generation, run `data snapshot SET`,"
+          + " then `data pull SET` on each other balancer."),
   DATA_BUSY(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A dataset is still in use on the former leader",
-      "Stop the program or unmount the mount, ideally in hooks.draining.",
+      "Stop the program or remove the mount. hooks.draining can automate this.",
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
           + " still uses the dataset. The daemon retries.",
       "Stop the program or remove the mount that the message names. On ZFS, `fuser -vm` finds it."
@@ -1055,7 +1065,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The dataset port cannot be opened",
-      "Free that port, or change data.port. The daemon retries.",
+      "Stop the process on that port, or change data.port. The daemon retries.",
       "This member cannot listen on `data.port`, so no member can fetch datasets from it. The"
           + " daemon retries.",
       "Stop the process that uses the port, or configure another port and restart."),
@@ -1103,7 +1113,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A configuration section is ignored because it lacks enabled = true",
-      "Set enabled = true in that section, or false if that is intended.",
+      "Set enabled = true in that section, or enabled = false to keep it off.",
       "The file has a section such as `nft` or `recent` without `enabled`, which defaults to false."
           + " Only the log at startup, `reload` and `ssyncd --check` report this.",
       "Set `enabled = true`. An explicit `enabled = false` silences the warning."),
@@ -1115,8 +1125,8 @@ public enum WarningCatalogue {
       "Set the sysctl that the message names to 1, also in /etc/sysctl.d.",
       "An nftables farm has IPv4 or IPv6 DNAT rules, but IP forwarding is off for that address"
           + " family. Only the log at startup and `ssyncd --check` report this.",
-      "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning for"
-          + " a family without clients."),
+      "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning if"
+          + " no clients use that address family."),
   NOT_CHECKED(
       Topic.HOST,
       Severity.NOTICE,
@@ -1131,20 +1141,21 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The disk of the Raft log is almost full",
-      "Free space on the disk of the data directory.",
+      "Free up some space on the disk of the data directory.",
       "The disk of the Raft log has less than twice `cluster.min-free` of free space. Below"
           + " `cluster.min-free`, the member hands over leadership and stops replicating.",
-      "Free space. The message names the directory and the amounts."),
+      "Free up some disk space. The message names the directory, its free space and the minimum."),
   DISK_FULL(
       Topic.HOST,
       Severity.CRITICAL,
       Privacy.PUBLIC,
       "The disk of the Raft log is full",
-      "Free space on the data directory's disk. The member then resumes.",
+      "Free up space on the data directory's disk. The member then resumes.",
       "The member has stopped replicating or cannot start, because the disk of the Raft log has"
           + " less than `cluster.min-free` of free space. The daemon waits, and `status` and"
           + " `health` exit with code 2.",
-      "Free the amount that the message names. The member then starts automatically."),
+      "Free up the amount of disk space that the message names. The member then starts"
+          + " automatically."),
   DATA_DIRECTORY_GONE(
       Topic.HOST,
       Severity.DEGRADED,
@@ -1160,7 +1171,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The permissions of the control socket are too wide",
       "Set control.mode = \"0660\" and use groups: docs/guides/access.md",
-      "`control.mode` lets every user on this host operate and clear the cluster.",
+      "`control.mode` lets every user on this host control the cluster with `ssyncdctl`, and even"
+          + " delete its replicated records.",
       "Set it to `0660`, and grant access through groups: see [access](../guides/access.md)."),
   KEY_READABLE(
       Topic.HOST,
@@ -1176,7 +1188,7 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The permissions of a trusted file are too wide",
       "Run the command in the message. The daemon keeps running meanwhile.",
-      "Users or groups other than root and the daemon's own can change a file that the daemon runs"
+      "A user or group other than root and the daemon's user can change a file that the daemon runs"
           + " or trusts, or a directory above it. This covers hooks, `poundctl`, `conntrack`,"
           + " configurations, certificates, the track file and the FIFO. The daemon still works,"
           + " but does not run a world-writable program. `ssyncd --check` also reports this.",
@@ -1214,8 +1226,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Legacy backups receive sessions in plain text",
       "Use a private network. Remove the legacy section after the migration.",
-      "The legacy backups that the `legacy` section allows receive all sessions, including their"
-          + " keys, in plain text. Only the log at startup and `ssyncd --check` report this.",
+      "ssyncd sends all sessions, including their keys, in plain text to the legacy backups that"
+          + " the `legacy` section allows. Only the log at startup and `ssyncd --check` report"
+          + " this.",
       "Keep them on a private network, and remove `legacy` after the migration."),
   OLD_BACKUPS_NOT_SERVED(
       Topic.OLD_PAIR,

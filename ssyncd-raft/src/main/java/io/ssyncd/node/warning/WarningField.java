@@ -16,7 +16,10 @@ public enum WarningField {
       "The affected part: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
           + " `maintenance`, `cluster`, or a plug-in's record kind."),
   STATE("state", "`catching-up` or `not-ready`."),
-  IMPACT("impact", "The cost of a failover: `delay`, `state-lost`, `not-replicated` or `outage`."),
+  IMPACT(
+      "impact",
+      "What a failover to this member would cause: `delay`, `state-lost`, `not-replicated` or"
+          + " `outage`."),
   PID("pid", "The process that holds Pound's session socket."),
   MONITOR(
       "monitor",

@@ -29,7 +29,7 @@ public final class WarningsPage {
       | critical | As for degraded. The member replicates nothing, and the status page shows the warning in red. |
 
       The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public below. A private
-      message could identify a client or a security weakness, so the page shows a fixed title, the member and the subject
+      message could identify a client or a security weakness, so the page shows a fixed title, the member and the affected part (such as a farm)
       instead. A plug-in's warning whose code is not listed here has the severity degraded and is private.
 
       ## Fields
