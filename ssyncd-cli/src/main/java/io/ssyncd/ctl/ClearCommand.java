@@ -18,7 +18,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "clear",
     description = {
-      "Deletes all records of a kind, or of one farm, table or map.",
+      "Deletes all records of one record kind, farm, table or map.",
       "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
       "The kernel tables and maps are emptied on every running member. Pound keeps its own"
           + " sessions. On a terminal, the command asks for confirmation first."

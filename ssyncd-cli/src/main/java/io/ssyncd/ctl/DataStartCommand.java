@@ -14,8 +14,8 @@ import picocli.CommandLine.ParentCommand;
     name = "start",
     description = {
       "Starts replicating a dataset from the leader's data.",
-      "Run the command on the leader. Its data becomes the first generation. Until then, ssyncd"
-          + " does not touch the dataset on any member."
+      "Run the command on the leader. The leader's data becomes the first generation (snapshot)."
+          + " Until then, ssyncd does not touch the dataset on any member."
     },
     footer = {
       "",
@@ -35,8 +35,8 @@ final class DataStartCommand implements Callable<Integer> {
   @Option(
       names = "--force",
       description =
-          "Start again even if the dataset was started before. The other members keep their old"
-              + " replicas as preserved copies.")
+          "Start again from this host's data, even if the dataset is already replicated. The other"
+              + " members keep their old replicas as preserved copies.")
   private boolean force;
 
   @Override

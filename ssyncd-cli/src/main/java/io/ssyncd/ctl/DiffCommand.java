@@ -14,8 +14,8 @@ import picocli.CommandLine.ParentCommand;
     name = "diff",
     description = {
       "Lists the records that differ between two members.",
-      "Both members are compared at the same log index. Run digest first to find out which members"
-          + " differ."
+      "Both members are compared at the same log index. Run ssyncdctl digest first to find out"
+          + " which members differ."
     },
     footer = {
       "",

@@ -14,7 +14,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "drain",
     description = {
-      "Hands over to another member, then stops the daemon.",
+      "Hands leadership to another member, then stops the daemon.",
       "The daemon stops only after the new leader has begun to replicate sessions."
     },
     footer = {

@@ -17,7 +17,7 @@ final class FilesDiffText {
         Prose.of(
             "",
             "  ",
-            "These files cannot be published from this host and were not compared: "
+            "These files were not compared, because this host cannot publish them: "
                 + diff.path("withheld").asText());
     return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
   }

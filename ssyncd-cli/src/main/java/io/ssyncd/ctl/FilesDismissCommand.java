@@ -13,8 +13,9 @@ import picocli.CommandLine.ParentCommand;
     name = "dismiss",
     description = {
       "Clears the files-displaced warning of a file set on all members.",
-      "The dismissed conflict copies stay in .ssyncd/aside. ssyncd deletes the oldest ones"
-          + " according to the file set's keep setting."
+      "That warning reports local edits that were overwritten and saved as conflict copies. The"
+          + " copies stay in .ssyncd/aside. ssyncd deletes the oldest ones according to the file"
+          + " set's keep setting."
     },
     footer = {
       "",

@@ -43,13 +43,15 @@ final class FilesRestoreCommand implements Callable<Integer> {
       arity = "0..1",
       paramLabel = "VERSION",
       description =
-          "A version number from files history (default: the version before the live one).")
+          "A version number from ssyncdctl files history (default: the version before the live"
+              + " one).")
   private Optional<Long> version = Optional.empty();
 
   @Option(
       names = "--last-known",
       description =
-          "Restore the newest locally stored version on this host only. Works without a quorum.")
+          "Restore the newest version that this host has stored, and leave the other members"
+              + " unchanged. Works without a quorum.")
   private boolean lastKnown;
 
   @Option(names = "--yes", description = "Skip the confirmation prompt.")

@@ -104,8 +104,8 @@ final class FilesText {
               "ROLLED BACK"
                   + because
                   + (end.path("base").asLong() == 0
-                      ? ". No earlier version exists, so the new files stay in place. The files"
-                          + " that they replaced on other members are in .ssyncd/aside."
+                      ? ". No earlier version exists, so the new files stay in place. Each other"
+                            + " member has saved its previous files in .ssyncd/aside."
                       : ". The members return to the previous version; check with ssyncdctl files"
                           + " status. The rejected edits are kept as conflict copies.");
           default -> "REFUSED" + because + ". No member's live files have changed.";

@@ -18,8 +18,8 @@ import picocli.CommandLine.ParentCommand;
       "Publishes this host's files to all reachable members.",
       "Every member checks the files first, then the members reload their service one at a time. If"
           + " one member fails, all roll back. Use this command for the first version of a file"
-          + " set. Later edits are published automatically, unless collect = by-hand. Publishing"
-          + " continues if you interrupt the command."
+          + " set. Later edits are published automatically, unless the file set has the setting"
+          + " collect = by-hand. Publishing continues if you interrupt the command."
     },
     footer = {
       "",
@@ -42,14 +42,14 @@ final class FilesWriteCommand implements Callable<Integer> {
       names = "--from",
       paramLabel = "DIR",
       description =
-          "Publish the files in DIR instead. No live file changes until all members have accepted"
-              + " them.")
+          "Publish the files in DIR instead of the file set's own directory. The live files stay"
+              + " unchanged until all members have accepted the new ones.")
   private Optional<Path> from = Optional.empty();
 
   @Option(
       names = "--note",
       paramLabel = "TEXT",
-      description = "A comment to show in files history.")
+      description = "A comment that ssyncdctl files history shows for this version.")
   private String note = "";
 
   @Option(

@@ -36,7 +36,7 @@ final class HistoryCommand implements Callable<Integer> {
   @Parameters(
       index = "0",
       paramLabel = "KEY|ADDRESS",
-      description = "The session key or client address, as for find.")
+      description = "The session key or client address to search for.")
   private String who = "";
 
   @Option(

@@ -282,7 +282,8 @@ public final class Main implements Runnable {
       err.println(
           "ssyncdctl: Secret session keys were not searched. Only root and the group in"
               + " control.secrets may search them.\n"
-              + "Any user can search by the hidden-... name that ssyncdctl show prints.");
+              + "Any user can search by the hidden-... name that ssyncdctl show prints in place of"
+              + " such a key.");
     }
   }
 

@@ -86,7 +86,7 @@ final class MemberCommand implements Runnable {
   /** {@code member remove}. */
   @Command(
       name = "remove",
-      description = "Removes a member. A leader hands over before it is removed.",
+      description = "Removes a member. A leader first transfers its leadership.",
       footer = {
         "",
         "Examples:",

@@ -53,8 +53,8 @@ final class PurgeCommand implements Callable<Integer> {
       names = "--key",
       paramLabel = "KEY",
       description =
-          "Erase HTTP sessions with this key or hidden-... name. Write non-printable bytes as"
-              + " \\xNN.")
+          "Erase HTTP sessions with this key, or with the hidden-... name that ssyncdctl show"
+              + " prints in place of a secret key. Write non-printable bytes as \\xNN.")
   private @Nullable String key;
 
   @Option(
@@ -100,7 +100,9 @@ final class PurgeCommand implements Callable<Integer> {
 
   private ObjectNode request() {
     if (key == null && address == null && olderThan == null) {
-      throw wrong("--key, --address or --older-than is required; to delete all records, use clear");
+      throw wrong(
+          "--key, --address or --older-than is required; to delete all records, use ssyncdctl"
+              + " clear");
     }
     ObjectNode request = Main.request("purge");
     if (key != null) {

@@ -11,8 +11,8 @@ import picocli.CommandLine.ParentCommand;
     name = "quit",
     description = {
       "Stops the daemon, even if no other member can take over.",
-      "A leader tries to hand over first. The command waits up to 15 s for the process to exit, or"
-          + " up to 135 s if datasets are configured."
+      "If this member is the leader, it first tries to transfer leadership. The command waits up to"
+          + " 15 s for the process to exit, or up to 135 s if datasets are configured."
     },
     footer = {"", "Examples:", "  ssyncdctl quit   stop the daemon on this host"})
 final class QuitCommand implements Callable<Integer> {

@@ -15,7 +15,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "show",
     description = {
-      "Lists the replicated records, or prints master or backup.",
+      "Lists the replicated records, or this member's role.",
       "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show mode."
     },
     footer = {
@@ -45,7 +45,9 @@ final class ShowCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft|mode",
       converter = KindWord.OrMode.class,
       completionCandidates = KindWord.OrMode.class,
-      description = "The record kind to list, or mode.")
+      description =
+          "The record kind to list. The word mode prints this member's role instead: master or"
+              + " backup.")
   private String what = KindWord.OrMode.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

@@ -33,7 +33,10 @@ import picocli.CommandLine.ParentCommand;
 final class SnapshotRestoreCommand implements Callable<Integer> {
   @ParentCommand private @Nullable SnapshotCommand parent;
 
-  @Parameters(index = "0", paramLabel = "FILE", description = "A file created by snapshot save.")
+  @Parameters(
+      index = "0",
+      paramLabel = "FILE",
+      description = "A file created by ssyncdctl snapshot save.")
   private Path file = Path.of("");
 
   @Option(

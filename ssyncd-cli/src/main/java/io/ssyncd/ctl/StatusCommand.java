@@ -34,12 +34,15 @@ final class StatusCommand implements Callable<Integer> {
 
   @Option(
       names = "--all",
-      description = "List all members, farms, tables and maps, not only ten of each.")
+      description =
+          "List all members, farms, tables and maps. By default, each list stops after ten.")
   private boolean all;
 
   @Option(
       names = {"-v", "--verbose"},
-      description = "Add Raft terms and indexes, internal states, track values and write counts.")
+      description =
+          "Add Raft terms and indexes, internal states, keepalived track file values and write"
+              + " counts.")
   private boolean verbose;
 
   @ParentCommand private @Nullable Main main;

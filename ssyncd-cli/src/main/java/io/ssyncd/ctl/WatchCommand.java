@@ -47,7 +47,7 @@ final class WatchCommand implements Callable<Integer> {
       index = "0",
       arity = "0..1",
       paramLabel = "KEY|ADDRESS",
-      description = "Show only this session key or client address, as for find.")
+      description = "Show only changes to this session key or client address.")
   private @Nullable String who;
 
   @Option(

@@ -39,7 +39,7 @@ final class WriteCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft|all",
       converter = KindWord.OrAll.class,
       completionCandidates = KindWord.OrAll.class,
-      description = "The record kind to restore, or all.")
+      description = "The record kind to restore. The word all restores every kind.")
   private String what = KindWord.OrAll.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
@@ -60,8 +60,8 @@ final class WriteCommand implements Callable<Integer> {
   @Option(
       names = "--force",
       description =
-          "Write even to a Pound that this member is ingesting sessions from. Live session changes"
-              + " may be lost.")
+          "Write to Pound even while this member replicates that Pound's sessions to the cluster."
+              + " Session changes during the write may be lost.")
   private boolean force;
 
   @Override

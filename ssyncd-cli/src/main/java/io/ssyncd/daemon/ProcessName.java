@@ -77,8 +77,8 @@ public final class ProcessName {
     } catch (IOException e) {
       log.warn(
           "keepalived may not notice that ssyncd has started: Linux {} does not report the process"
-              + " name change, and the helper process failed to start. Reload keepalived if it uses"
-              + " vrrp_track_process.",
+              + " name change, and the helper process that works around this failed to start."
+              + " Reload keepalived if it uses vrrp_track_process.",
           kernel,
           e);
       return null;

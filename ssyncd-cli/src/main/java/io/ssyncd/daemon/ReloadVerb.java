@@ -126,7 +126,8 @@ final class ReloadVerb implements Verb {
         file,
         taken,
         restart);
-    failures.forEach(failure -> log.warn("The reload could not apply the change to {}", failure));
+    failures.forEach(
+        failure -> log.warn("The reload could not apply the changed setting {}", failure));
     next.warnings().forEach(warning -> log.warn("{}: {}", warning.code(), warning.text()));
     ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
     list(result, "taken", taken);

@@ -56,7 +56,8 @@ final class DrainVerb implements Verb {
       }
     }
     obstacle.ifPresent(
-        why -> log.warn("Draining with --force, although a safety check failed: {}", why));
+        why ->
+            log.warn("A safety check failed, but the drain continues because of --force: {}", why));
     log.info(
         "Drain complete; the daemon is stopping. Serving member: {}.",
         successor == null ? "none" : successor);

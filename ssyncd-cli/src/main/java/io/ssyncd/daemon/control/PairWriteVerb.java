@@ -88,8 +88,8 @@ final class PairWriteVerb implements Verb {
             dry,
             Result.OK,
             List.of(),
-            "nothing was written, because this member ingests from that Pound, which already has"
-                + " every session")
+            "nothing was written, because the local Pound is the source of the replicated sessions"
+                + " and already has every session")
         : refused;
   }
 

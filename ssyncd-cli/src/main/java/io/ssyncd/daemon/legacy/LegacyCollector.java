@@ -62,8 +62,8 @@ public final class LegacyCollector implements MultiCollector {
     to.metricSnapshot(
         byReason(
             "ssyncd_old_backup_not_sent",
-            "Changes that were not sent to legacy backups, because the legacy protocol cannot"
-                + " represent them, by reason.",
+            "Changes that the legacy protocol cannot represent and that were therefore not sent to"
+                + " legacy backups, counted by reason.",
             figures.notSent()));
     to.metricSnapshot(
         byReason(

@@ -85,7 +85,7 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     int mode = (int) attribute(path, "unix:mode");
     if ((mode & FILE_TYPE) != SOCKET || !user.equals(attribute(path, "unix:uid"))) {
       throw new IOException(
-          path + " is not a socket of this daemon's user, so it was not replaced");
+          path + " is not a socket owned by this daemon's user, so it was not replaced");
     }
     if (SocketProbe.isServed(path)) {
       throw new IOException(path + " is in use by another running daemon, possibly the C++ ssyncd");

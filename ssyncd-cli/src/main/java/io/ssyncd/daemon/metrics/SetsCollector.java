@@ -47,7 +47,8 @@ public final class SetsCollector implements MultiCollector {
                                             "set", set.set().name(), "member", member.name())))))
         .gauge(
             "ssyncd_files_displaced",
-            "Conflict copies on this member that have been neither published nor dismissed.",
+            "Conflict copies (saved local edits that another version overwrote) on this member that"
+                + " have been neither published nor dismissed.",
             sets.displaced().entrySet().stream()
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .gauge(
@@ -72,7 +73,8 @@ public final class SetsCollector implements MultiCollector {
             one(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",
-            "Total time that this member's publications took, until all members had reloaded.",
+            "Total time spent publishing file set versions from this member, each measured until"
+                + " all members had reloaded their service.",
             one(counts, "publish_ms", 1e3))
         .counter(
             "ssyncd_files_aside",

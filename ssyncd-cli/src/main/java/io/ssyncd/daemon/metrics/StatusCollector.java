@@ -29,7 +29,8 @@ final class StatusCollector implements MultiCollector {
     Metrics all = new Metrics();
     all.gauge(
         "ssyncd_state",
-        "Promotion state of this member: 1 for the current state, 0 for the others.",
+        "This member's step on the way from follower to serving leader: 1 for the current state, 0"
+            + " for the others.",
         Stream.of(NodeState.values())
             .map(s -> new Point(now.state() == s ? 1 : 0, Labels.of("state", s.name()))));
     all.gauge(
@@ -56,8 +57,8 @@ final class StatusCollector implements MultiCollector {
     all.gauge("ssyncd_term", "Current Raft term.", now.term());
     all.gauge(
         "ssyncd_epoch",
-        "Current epoch of the replicated state. Changes from a leader of an earlier epoch are"
-            + " rejected.",
+        "Current epoch of the replicated state. Each new leader starts an epoch, and changes from"
+            + " earlier epochs are rejected.",
         now.epoch());
     all.gauge(
         "ssyncd_commit_index", "Highest Raft log index known to be committed.", now.commitIndex());
@@ -128,7 +129,7 @@ final class StatusCollector implements MultiCollector {
         Stream.of(new Point(now.moves(), Labels.EMPTY)));
     all.counter(
         "ssyncd_notify_lines",
-        "Lines read from keepalived's notify FIFO, by whether they could be parsed.",
+        "Lines read from keepalived's notify FIFO, counted separately for valid and invalid lines.",
         Stream.of(
             new Point(now.lines(), Labels.of("understood", "yes")),
             new Point(now.malformed(), Labels.of("understood", "no"))));
@@ -182,8 +183,8 @@ final class StatusCollector implements MultiCollector {
   private static void adopted(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
-        "Local records that are not replicated, because they existed before this member became"
-            + " leader and the adopt setting excludes such records.",
+        "Records that already existed locally when this member became leader, and that are not"
+            + " replicated because of the adopt setting.",
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 

@@ -71,7 +71,7 @@ final class BackupStart {
         + identity.cluster()
         + ", but the master at "
         + master.text()
-        + " continued alone and now leads cluster "
+        + " continued without this backup and now leads cluster "
         + Foreign.shown(answer.cluster())
         + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
         + " "

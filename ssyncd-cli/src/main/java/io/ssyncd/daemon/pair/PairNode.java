@@ -284,8 +284,8 @@ record PairNode(
               "Port "
                   + own.port()
                   + " is open on all addresses of this host, because neither -a nor --bind was"
-                  + " given. After the first backup joins, the next start listens only on the"
-                  + " local address that has a route to that backup."));
+                  + " given. Once a backup has joined and this daemon is restarted, it listens only"
+                  + " on the local address that has a route to that backup."));
     }
     return all;
   }

@@ -48,7 +48,10 @@ final class DataPlaces {
       if (!set.copies().startsWith(pool + "/")) {
         section.wrong(
             "copies",
-            "must be in the pool " + pool + ", because a replica is made live by renaming it");
+            "must be in the pool "
+                + pool
+                + ", because ssyncd activates a replica by renaming it, which works only within one"
+                + " pool");
       }
     }
   }

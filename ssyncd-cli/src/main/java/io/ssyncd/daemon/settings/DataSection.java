@@ -78,7 +78,7 @@ final class DataSection {
           "keep",
           "adds up to "
               + all
-              + " generations, including defaults; the maximum is "
+              + " generations, including the defaults of the keys that are not set; the maximum is "
               + Retention.MOST_GENERATIONS);
     }
   }

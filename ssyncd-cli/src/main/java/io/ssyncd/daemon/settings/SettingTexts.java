@@ -55,15 +55,18 @@ final class SettingTexts {
             + " and delete its records.");
     add(
         "control.group",
-        "The group that owns the control socket and its directory. Its users can run every command,"
-            + " but cannot see session keys that may be passwords.");
+        "The group that owns the control socket and its directory. Users in this group can run"
+            + " every command. They cannot see secret session keys, such as those of Pound's BASIC"
+            + " sessions, which contain passwords.");
     add(
         "control.viewers",
-        "A group with read-only access. It gets its own socket next to control.socket.");
+        "A group whose users can run only read-only commands. The daemon creates a separate socket"
+            + " for this group next to control.socket.");
     add(
         "control.secrets",
         "A group that can run every command, and can also see, search for and save session keys"
-            + " that may be passwords. It gets its own socket next to control.socket.");
+            + " that may be passwords. The daemon creates a separate socket for this group next to"
+            + " control.socket.");
   }
 
   private static void legacy() {
@@ -110,21 +113,22 @@ final class SettingTexts {
             + " kernel crash can lose the latest entries.");
     add(
         "cluster.min-free",
-        "The minimum free space on the file system of data-dir. Below it, the member gives up"
-            + " leadership and leaves the cluster until space is freed. If less than twice this"
-            + " amount is free, ssyncdctl status shows a warning.");
+        "The minimum free space on the file system of data-dir. With less free space, the member"
+            + " gives up leadership and leaves the cluster until space is freed. If less than twice"
+            + " this amount is free, ssyncdctl status shows a warning.");
     add(
         "cluster.allow",
         "CIDR ranges, such as 10.0.0.0/24, that may connect to the Raft port in addition to the"
             + " members' own addresses.");
     add(
         "cluster.key-file",
-        "A shared key that authenticates members when TLS is disabled. Without it, any local user"
-            + " on a member's host can impersonate that member. The file must have at least 32"
+        "A shared key that authenticates members when TLS is disabled. Without this key, any local"
+            + " user on a member's host can impersonate that member. The file must have at least 32"
             + " bytes (openssl rand -hex 32), be identical on all members, and be readable only by"
             + " the daemon's user. Members with a key cannot communicate with members without one."
             + " To add a key to a running cluster, restart the members one at a time, the leader"
-            + " last; a cluster of three has no quorum while the second member restarts.");
+            + " last. A cluster of three has no quorum while the second member restarts, because"
+            + " only one of the other two has the key.");
     add(
         "cluster.digest-interval",
         "How often the members compare digests of their replicated state while it is changing.");
@@ -155,15 +159,16 @@ final class SettingTexts {
     add(
         "promotion.write",
         "The record kinds that a new leader writes to Pound or the kernel before it starts to"
-            + " ingest changes. The leader writes them in the listed order.");
+            + " replicate its own changes. The leader writes the kinds in the listed order.");
     add(
         "promotion.vip",
-        "The VIPs that receive client traffic. If this is set, the leader ingests changes only"
-            + " while it holds one of them.");
+        "The VIPs that receive client traffic. If this is set, the leader replicates its local"
+            + " session changes only while it holds one of these VIPs.");
     add(
         "promotion.track-file",
-        "The file in which ssyncd reports this member's readiness to keepalived, which adds the"
-            + " number to its VRRP priority: 100 for ready, 50 for degraded and 0 for not ready.");
+        "The file in which ssyncd reports this member's readiness as a number: 100 for ready, 50"
+            + " for degraded and 0 for not ready. keepalived adds that number to its VRRP"
+            + " priority.");
     add(
         "promotion.deadline",
         "How long a new leader may take to write all records to Pound and the kernel. After this"
@@ -190,8 +195,8 @@ final class SettingTexts {
             + " Otherwise the default is false.");
     add(
         "promotion.hold-down",
-        "If the VIP flaps, it must stay on one member for this long before leadership follows it"
-            + " again.");
+        "After the VIP has flapped between hosts, leadership moves to the VIP holder only when the"
+            + " VIP has stayed on that host for this long.");
   }
 
   private static void files() {
@@ -236,8 +241,8 @@ final class SettingTexts {
   private static void data() {
     add(
         "data.port",
-        "The TCP port from which other balancers pull datasets. The daemon listens on the same IP"
-            + " address as for Raft traffic.");
+        "The TCP port on which this member serves datasets to the other balancers. The daemon"
+            + " listens on the same IP address as for Raft traffic.");
     add(
         "data.every",
         "How often the leader takes a generation (a snapshot) of each dataset that has changed.");
@@ -245,30 +250,35 @@ final class SettingTexts {
     for (String each : periods) {
       add(
           "data.keep." + each,
-          "ssyncd keeps the newest generation from each of this many " + each + ".");
+          "For how many "
+              + each
+              + " ssyncd keeps one snapshot each. The value 3 keeps the newest snapshot from each"
+              + " of the last 3 "
+              + each
+              + " in which a snapshot was taken.");
     }
     add(
         "data.away",
         "How long a member can be unreachable and still catch up with an incremental transfer.");
     add(
         "data.min-free",
-        "The minimum free space in the pool. Below it, ssyncd first deletes old generations and"
-            + " then stops creating new ones.");
+        "The minimum free space in the pool. With less free space, ssyncd first deletes old"
+            + " generations (snapshots) and then stops creating new ones.");
     add("data.limit", "The maximum rate at which this member pulls all datasets together.");
     add("data.streams", "The number of datasets that this member pulls in parallel.");
     add(
         "data.sets.NAME.zfs",
-        "The ZFS dataset to replicate, including its children. It is live on the leader, and must"
-            + " not be the root of a pool. Set either zfs or btrfs.");
+        "The ZFS dataset to replicate, including its children. Applications use this dataset on the"
+            + " leader. It must not be the root of a pool. Set either zfs or btrfs.");
     add(
         "data.sets.NAME.btrfs",
         "The btrfs subvolume to replicate. It must not contain ssyncd's own files. Set either zfs"
             + " or btrfs.");
     add(
         "data.sets.NAME.copies",
-        "The location for replicas and generations: a ZFS dataset in the same pool, or a directory"
-            + " on the same btrfs mount. ssyncd creates it if necessary. Several datasets can share"
-            + " it.");
+        "Where ssyncd stores this dataset's replica and snapshots: a ZFS dataset in the same pool,"
+            + " or a directory on the same btrfs mount. ssyncd creates it if necessary. Several"
+            + " datasets can share it.");
     add(
         "data.sets.NAME.unreplicated",
         "Mount points and nested subvolumes, relative to the dataset, that are intentionally not"
@@ -289,7 +299,8 @@ final class SettingTexts {
         "A hook that runs longer than this is killed, together with its child processes.");
     add(
         "metrics.listen",
-        "The address on which to serve Prometheus metrics and the status page. off disables both.");
+        "The address on which to serve Prometheus metrics and the status page. The value off"
+            + " disables both.");
   }
 
   private static String occasion(HookEvent event) {
@@ -303,11 +314,12 @@ final class SettingTexts {
       case VERIFIED ->
           "when this member, as the new leader, has finished writing records to Pound and the"
               + " kernel";
-      case INGESTING -> "when this member, as the new leader, starts to ingest local changes";
+      case INGESTING ->
+          "when this member, as the new leader, starts to replicate its local changes";
       case DRAINING -> "when this member stops being the leader";
       case QUORUM_LOST -> "when this member loses contact with the quorum";
       case QUORUM_BACK -> "when this member first reaches a quorum, and whenever it regains one";
-      case ANY -> "on every change of this member's state or quorum";
+      case ANY -> "whenever this member changes its state, or gains or loses the quorum";
       case DATA_LIVE ->
           "when a dataset becomes live on this member, so that the services that write to it can"
               + " start";

@@ -96,8 +96,8 @@ final class Causes {
                 MISSING,
                 "This host lacks these nftables maps: "
                     + String.join(", ", missing)
-                    + ". If it takes over, their clients lose their backends. Load the farm's"
-                    + " rules."));
+                    + ". If this host takes over, the clients recorded in those maps lose their"
+                    + " backend assignment. Load the farm's nftables rules."));
   }
 
   private Optional<MapShape> find(String map) {

@@ -86,7 +86,8 @@ final class MapErasure {
         return lost;
       }
     }
-    throw new IOException("the map still has old elements after " + lost + " were deleted");
+    throw new IOException(
+        "the map could not be emptied: it still has old elements after " + lost + " were deleted");
   }
 
   private static boolean isNewer(MapShape map, Element each, long thanMs) {

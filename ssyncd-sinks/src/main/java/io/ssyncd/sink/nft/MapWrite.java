@@ -79,8 +79,8 @@ final class MapWrite {
     if (takenOut > 0) {
       tally.note(
           takenOut
-              + " elements were deleted from the local map. They are not restored, because their"
-              + " deletion is being replicated.");
+              + " elements were deleted from the local map outside ssyncd. ssyncd replicates these"
+              + " deletions, so the elements are not restored.");
     }
     if (order.dryRun()) {
       return foresee();
@@ -127,7 +127,7 @@ final class MapWrite {
   private String whyFull() {
     return "the map is limited to "
         + map.size()
-        + " elements; those that expire last were given priority";
+        + " elements, so ssyncd chose those that expire last";
   }
 
   /** A listing may miss elements that are there: who seems to be taken out is asked for. */
@@ -191,7 +191,7 @@ final class MapWrite {
             () ->
                 ElementText.of(map, here)
                     + ": the element was deleted from the replicated state, and its client has sent"
-                    + " no packet to this host since");
+                    + " no packet to this host since that deletion");
       } else {
         tally.extra(1);
         planned(

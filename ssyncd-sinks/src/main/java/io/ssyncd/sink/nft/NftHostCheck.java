@@ -26,11 +26,15 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
     try (NftMaps kernel = opener.open()) {
       Set<String> names = kernel.all().stream().map(MapShape::name).collect(Collectors.toSet());
       for (String glob : config.maps().unfit(names)) {
-        all.add(missing("nft.maps", glob, "its clients are neither replicated nor restored here"));
+        all.add(
+            missing(
+                "nft.maps",
+                glob,
+                "this member can neither replicate nor restore that map's elements"));
       }
       for (String set : new TreeSet<>(config.backends().values())) {
         if (!names.contains(set)) {
-          all.add(missing("nft.backends", set, "the farm's backends are unknown here"));
+          all.add(missing("nft.backends", set, "this member cannot check which backends exist"));
         }
       }
       for (String table : farmTables(names)) {

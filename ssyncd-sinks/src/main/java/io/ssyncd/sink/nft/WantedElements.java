@@ -101,7 +101,11 @@ final class WantedElements {
       }
     }
     if (taken > 0) {
-      tally.note(taken + " of this map's clients come from " + clients + ".");
+      tally.note(
+          taken
+              + " of this map's clients come from "
+              + clients
+              + " (xt_recent tables named in nft.from-recent).");
     }
   }
 

@@ -109,7 +109,8 @@ public final class BackupListener implements AutoCloseable {
       thread.execute(this::lookAfterAll);
     } catch (RejectedExecutionException e) {
       log.debug(
-          "Skipped a check of the listener for legacy backups, because the listener is closed.", e);
+          "Skipped a periodic check of the port for legacy backups, because that port is closed.",
+          e);
     }
   }
 
@@ -150,9 +151,9 @@ public final class BackupListener implements AutoCloseable {
     if (counters.oneService() && !links.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.with(
-              "A listener has sessions in several services, but a legacy backup stores the sessions"
-                  + " of only one service per listener. If the legacy backup takes over, the"
-                  + " sessions of the other services are lost."));
+              "A Pound listener has sessions in several services, but a legacy backup stores the"
+                  + " sessions of only one service per listener. If the legacy backup takes over,"
+                  + " the sessions of the other services are lost."));
     }
     return all;
   }

@@ -32,7 +32,8 @@ final class FarmObjections {
           WarningCatalogue.NO_CONFIGURATION.with(
               String.format(
                   "http.farms.%s.config names %s, which does not exist. Until the file exists, this"
-                      + " member can ingest the farm's sessions but cannot write them to Pound.",
+                      + " member can replicate the farm's sessions from its Pound, but cannot write"
+                      + " them to Pound.",
                   farm, config)));
       return;
     }
@@ -65,7 +66,7 @@ final class FarmObjections {
             why ->
                 warnings.add(
                     WarningCatalogue.POUNDCTL_FAILED.with(
-                        "http.farms.%s.poundctl.program cannot be run: %s. Until this is fixed, writes to Pound are verified only with a session dump."
+                        "http.farms.%s.poundctl.program cannot be run: %s. Until this is fixed, writes to Pound are verified only with a session dump, without the second check by poundctl."
                             .formatted(farm, why))));
   }
 }

@@ -355,8 +355,8 @@ public final class PoundSink implements SessionSink {
     if (order.routine() && !order.serving() && !telling) {
       throw new FencedException(
           feed
-              + ": the write was skipped, because Pound's session events had not resumed after an"
-              + " interrupted write");
+              + ": the write was skipped, because Pound has sent no session events since an"
+              + " earlier, interrupted write");
     }
     return now;
   }
@@ -389,7 +389,8 @@ public final class PoundSink implements SessionSink {
               + " sessions that are not in the replicated state. "
               + (link.config().adopt() == Adopt.NEWER
                   ? "They are replicated if this member becomes leader."
-                  : "They are not replicated until their clients return (http.adopt = never)."));
+                  : "They are not replicated until their clients send another request (http.adopt ="
+                        + " never)."));
     }
   }
 

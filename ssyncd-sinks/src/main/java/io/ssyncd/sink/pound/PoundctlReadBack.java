@@ -62,7 +62,9 @@ final class PoundctlReadBack {
       String text = feed + ": cannot run poundctl: " + objection.get();
       failed =
           WarningCatalogue.POUNDCTL_FAILED.with(
-              text + ". Writes to Pound are verified only with a session dump.");
+              text
+                  + ". Writes to Pound are verified only with a session dump, without the second"
+                  + " check by poundctl.");
     } else if (unfit) {
       failed = null;
     }

@@ -23,7 +23,7 @@ final class DryRun {
             address ->
                 tally.planned(
                     "remove",
-                    () -> address + ": this member wrote the entry, which is now obsolete"));
+                    () -> address + ": ssyncd wrote this entry earlier, and it is now obsolete"));
     plan.victims()
         .forEach(
             address ->

@@ -167,7 +167,7 @@ final class Removals implements AutoCloseable {
     String text =
         "Cannot remove expired entries from the xt_recent table "
             + table.name()
-            + ", so they stay in effect for too long: "
+            + ", so iptables rules keep matching them for too long: "
             + why;
     if (warning == null) {
       log.warn(text);

@@ -23,8 +23,8 @@ final class TableNotes {
 
   void noClock(IOException why) {
     tally.note(
-        "Entry ages cannot be restored, so ssyncd writes only the entries that the table lacks,"
-            + " with the current time as their last-seen time. Cause: "
+        "ssyncd cannot restore the age of xt_recent entries, so it writes only the entries that the"
+            + " table lacks, with the current time as their last-seen time. Cause: "
             + why.getMessage());
   }
 
@@ -63,8 +63,8 @@ final class TableNotes {
     if (rows > 0 && policy.persistence().isPresent()) {
       tally.note(
           rows
-              + " entries were written with the current time as their last-seen time. ssyncd"
-              + " removes each of them "
+              + " entries were written with the current time as their last-seen time, so the kernel"
+              + " would keep them too long. ssyncd removes each of them "
               + policy.persistence().get().toSeconds()
               + " s after its client was really last seen.");
     }
@@ -81,12 +81,13 @@ final class TableNotes {
     if (plan.takenOut() > 0) {
       tally.note(
           plan.takenOut()
-              + " entries were deleted from the kernel table. They are not restored, because their"
-              + " deletion is being replicated.");
+              + " entries were deleted from the kernel table outside ssyncd. ssyncd replicates"
+              + " these deletions, so the entries are not restored.");
     }
     if (in.command() == Command.LEGACY) {
       tally.note(
-          "This xt_recent module has the legacy restore command. It restores at most "
+          "This xt_recent module has the legacy restore command of the C++ ssyncd. That command"
+              + " restores at most "
               + LegacyWriter.MAX_STAMPS
               + " hits per IPv4 entry, and only the address of an IPv6 entry.");
     }
@@ -95,10 +96,10 @@ final class TableNotes {
     }
     tally.note(
         in.policy().hits() == TablePolicy.Hits.REPLAY
-            ? "The stock xt_recent module cannot restore ages or TTLs, so every hit gets the"
-                + " current time."
-            : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry"
-                + " gets one hit at the current time.");
+            ? "The stock xt_recent module cannot restore ages or TTLs, so every hit is restored"
+                  + " with the current time as its timestamp."
+            : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry is"
+                  + " restored as one hit at the current time.");
     if (in.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
       tally.note(
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"

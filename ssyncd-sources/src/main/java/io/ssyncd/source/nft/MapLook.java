@@ -81,7 +81,8 @@ final class MapLook {
   private void take(Element element) {
     if (stopped.getAsBoolean()) {
       throw new CancellationException(
-          "the scan of the nftables map was cancelled because ingest stopped");
+          "the scan of the nftables map was cancelled because this member stopped replicating its"
+              + " changes");
     }
     changed |= map.take(element, behindMs);
   }

@@ -184,11 +184,11 @@ public final class NftSource implements SessionSource {
             health.looks()),
         Figure.gauge(
             "nft_look_seconds",
-            "CPU time for one scan of the most expensive nftables map.",
+            "CPU time for one scan of the nftables map that is slowest to scan.",
             pace.costNanos() / 1e9),
         Figure.gauge(
             "nft_pause_seconds",
-            "Interval between two scans of the most expensive nftables map.",
+            "Interval between two scans of the nftables map that is slowest to scan.",
             pace.pauseNanos() / 1e9));
   }
 }

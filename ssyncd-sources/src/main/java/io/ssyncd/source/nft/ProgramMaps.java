@@ -116,7 +116,9 @@ final class ProgramMaps implements NftMaps {
       }
     }
     throw new IOException(
-        map.name() + ": elements expire faster than the nft program can list them");
+        map.name()
+            + ": the nft program cannot read the requested elements, because one of them expired"
+            + " during every attempt");
   }
 
   private void print(MapShape map, String command, Consumer<Element> each) throws IOException {

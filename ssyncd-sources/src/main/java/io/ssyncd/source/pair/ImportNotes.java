@@ -22,8 +22,8 @@ final class ImportNotes {
               + " jiffies per second (--hz) and "
               + (time.anchored()
                   ? "may be up to 2 s too low."
-                  : "are too low: no client arrived during the import, so the legacy master's"
-                        + " newest entry was assumed to have the age 0."));
+                  : "are too low: no client arrived during the import to reveal the legacy master's"
+                        + " kernel time, so ssyncd treated the newest entry as just seen."));
     }
     time.measured()
         .ifPresent(
@@ -59,10 +59,10 @@ final class ImportNotes {
     }
     if (report.absent() > 0) {
       notes.add(
-          "The legacy master did not send "
+          "After the import reconnected, "
               + report.absent()
-              + " imported records again after the reconnection. These records stay in the cluster"
-              + " until they expire.");
+              + " records that it had imported earlier were missing from the legacy master's dump."
+              + " These records stay in the cluster until they expire.");
     }
     if (report.tableFull() > 0) {
       notes.add(

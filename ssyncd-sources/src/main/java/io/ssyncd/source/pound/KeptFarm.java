@@ -60,7 +60,8 @@ final class KeptFarm {
     } catch (IOException e) {
       log.warn(
           "Farm {}: cannot save a copy of Pound's running configuration. If pound.cfg changes and"
-              + " ssyncd then restarts, Pound must be restarted too: {}",
+              + " ssyncd then restarts, ssyncd will not know that configuration until Pound is"
+              + " restarted too: {}",
           farm,
           e.toString());
     }

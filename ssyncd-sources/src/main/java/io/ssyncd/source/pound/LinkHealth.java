@@ -125,7 +125,9 @@ final class LinkHealth {
     boolean monitored = !eldest.equals(worker);
     String action =
         monitored
-            ? " Pound's monitor process starts a new worker if you run: kill -9 " + worker.pid()
+            ? " Kill Pound's worker process, so that its monitor process starts a new one. To do"
+                  + " so, run: kill -9 "
+                + worker.pid()
             : " Restart this Pound, which has no monitor process.";
     return WarningCatalogue.POUND_DEAF.with(
         event + action, WarningField.PID.is(worker.pid()), WarningField.MONITOR.is(monitored));

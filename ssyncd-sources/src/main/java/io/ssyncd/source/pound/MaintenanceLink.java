@@ -50,7 +50,7 @@ public final class MaintenanceLink {
       known = Bytes.of(Files.readAllBytes(from));
     } catch (NoSuchFileException e) {
       log.debug(
-          "Farm {}: no list of services and backends disabled with poundctl has been saved.",
+          "Farm {}: there is no saved list of disabled services and backends.",
           link.config().farm(),
           e);
     } catch (IOException e) {

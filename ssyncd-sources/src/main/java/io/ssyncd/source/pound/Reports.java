@@ -158,7 +158,8 @@ final class Reports {
     if (passingOver && notAdopted > 0) {
       log.warn(
           "Farm {}: Pound already had {} sessions when this member became leader. Because"
-              + " http.adopt = never, they are not replicated until their clients return.",
+              + " http.adopt = never, each is replicated only when its client sends another"
+              + " request.",
           config.farm(),
           notAdopted);
     }

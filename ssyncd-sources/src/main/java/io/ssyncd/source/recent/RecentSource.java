@@ -150,12 +150,12 @@ public final class RecentSource implements SessionSource {
     all.add(
         Figure.gauge(
             "recent_look_seconds",
-            "CPU time for one scan of the most expensive xt_recent table.",
+            "CPU time for one scan of the xt_recent table that is slowest to scan.",
             pace.costNanos() / 1e9));
     all.add(
         Figure.gauge(
             "recent_pause_seconds",
-            "Interval between two scans of the most expensive xt_recent table.",
+            "Interval between two scans of the xt_recent table that is slowest to scan.",
             pace.pauseNanos() / 1e9));
     return all;
   }
