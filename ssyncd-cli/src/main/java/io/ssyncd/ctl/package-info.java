@@ -4,6 +4,10 @@
  * <p>Startup time matters here. Only the named command's annotations are read, and JSON goes
  * through Jackson's streaming API, because creating an {@code ObjectMapper} takes as long as
  * starting the JVM.
+ *
+ * <p>Two alternatives to class-data archives were rejected: a native image needs a build for each
+ * platform, and a client in another language would be a second implementation of the control
+ * protocol.
  */
 @NullMarked
 package io.ssyncd.ctl;

@@ -7,6 +7,9 @@
  * iterate once and retain only keys. While a view exists, the heap may hold two copies of each
  * changed array. Off-heap memory would gain nothing, because byte arrays are cheap for the garbage
  * collector.
+ *
+ * <p>With records as objects in a {@code HashMap}, garbage collection took a third of the daemon's
+ * CPU time, and all members paused together to resize the map.
  */
 @NullMarked
 package io.ssyncd.table.packed;
