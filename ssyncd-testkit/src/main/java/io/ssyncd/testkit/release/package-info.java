@@ -1,6 +1,22 @@
 /**
  * Compatibility with earlier releases: the rolling upgrade drill, and the recorder of the data that
  * a release stores. Both drive real daemons through their documented interfaces only.
+ *
+ * <p>The baselines are in each module's {@code src/test/resources/released/VERSION}. Without root,
+ * {@code ReleasedClusterTest} is skipped. To record the baseline of a release:
+ *
+ * <ol>
+ *   <li>Add the version and its commit to {@code scripts/build-release}, and make that version the
+ *       default in {@code scripts/upgrade-drill}.
+ *   <li>Copy the previous release's {@code *.conf} files to {@code
+ *       ssyncd-cli/src/test/resources/released/VERSION} and add the new keys.
+ *   <li>If the release stores or sends a new format, add that format to {@code StoredDataRecorder}
+ *       and {@code WireSamples}.
+ *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
+ *       records the baseline with that build.
+ *   <li>Add the version to {@code Releases.recorded()} and {@code ReleasedBytesTest.releases()}.
+ *       {@code ReleasedSettingsTest} then lists any key that the files of step 2 lack.
+ * </ol>
  */
 @NullMarked
 package io.ssyncd.testkit.release;
