@@ -19,10 +19,12 @@ public final class ConfigurationPage {
       List.of(
           "The daemon reads /etc/ssyncd/ssyncd.conf. The format is HOCON, a superset of JSON. All"
               + " keys go inside the section `ssyncd`, and an unknown key is an error. The file is"
-              + " normally identical on all members, except for `node`.",
+              + " normally identical on all members, except for the key `node`, which names the"
+              + " local member.",
           "`ssyncd --check` validates the file and reports each error with its line and key."
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
-              + " keys that need a restart. Adding or removing a file set needs a restart.",
+              + " keys that need a restart. Adding or removing a file set (a replicated directory)"
+              + " needs a restart.",
           "In key names, a word in capitals stands for a name that you choose. Write durations"
               + " like `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`.");
 

@@ -41,7 +41,11 @@ final class SettingForms {
     optional("promotion.track-file", "path", "");
     optional("promotion.notify-fifo", "path", "");
     optional("promotion.instances", "list", "all instances");
-    optional("promotion.follow-vip", "true or false", "depends on other keys");
+    optional(
+        "promotion.follow-vip",
+        "true or false",
+        "true if promotion.vip or promotion.notify-fifo is set and promotion.track-file is not;"
+            + " otherwise false");
     optional("files.sets.NAME.members", "list", "all balancers");
     optional("files.sets.NAME.check", COMMAND, "");
     optional("files.sets.NAME.reload", COMMAND, "");

@@ -52,34 +52,34 @@ final class SettingTexts {
     add(
         "control.mode",
         "The permissions of the control socket. Every user who can connect can control the cluster"
-            + " and delete its records.");
+            + " and delete the replicated sticky sessions.");
     add(
         "control.group",
         "The group that owns the control socket and its directory. Users in this group can run"
-            + " every command. They cannot see secret session keys, such as those of Pound's BASIC"
-            + " sessions, which contain passwords.");
+            + " every command. These users cannot see secret session keys, such as those of Pound's"
+            + " BASIC sessions, which contain passwords.");
     add(
         "control.viewers",
         "A group whose users can run only read-only commands. The daemon creates a separate socket"
             + " for this group next to control.socket.");
     add(
         "control.secrets",
-        "A group that can run every command, and can also see, search for and save session keys"
-            + " that may be passwords. The daemon creates a separate socket for this group next to"
-            + " control.socket.");
+        "A group that can run every command, and can also see, search for and save the keys of"
+            + " sticky sessions that may contain passwords, such as Pound's BASIC sessions. The"
+            + " daemon creates a separate socket for this group next to control.socket.");
   }
 
   private static void legacy() {
     add(
         "control.legacy-socket",
-        "The socket on which to serve the legacy tool (the ssyncdctl of the C++ ssyncd), usually"
-            + " /tmp/ssyncd_path. Only the socket's owner can connect. If this is not set, the"
-            + " legacy tool is not served.");
+        "The Unix socket on which the daemon accepts commands from the legacy tool (the ssyncdctl"
+            + " of the older C++ ssyncd), usually /tmp/ssyncd_path. Only the socket's owner can"
+            + " connect. If this key is not set, the legacy tool cannot control the daemon.");
     add(
         "legacy.listen",
-        "The address on which the leader sends sessions, unencrypted, to backups that still run the"
-            + " C++ ssyncd during a migration. The port must differ from the Raft port. Required if"
-            + " the section legacy is present.");
+        "The address on which the leader sends sessions, unencrypted, to standby balancers that"
+            + " still run the older C++ ssyncd during a migration. The port must differ from the"
+            + " Raft port. Required if the section legacy is present.");
     add(
         "legacy.allow",
         "The IP addresses or CIDR ranges that may connect to legacy.listen. Required if the section"
@@ -92,13 +92,13 @@ final class SettingTexts {
         "The cluster's name. Connections from members with a different cluster name are refused.");
     add(
         "cluster.members.NAME.address",
-        "The address on which this member listens for Raft traffic. cluster.members defines the"
+        "The address on which the member NAME listens for Raft traffic. cluster.members defines the"
             + " membership only when the cluster first starts. After that, use ssyncdctl member to"
             + " add or remove members; editing the list does not change the membership.");
     add(
         "cluster.members.NAME.witness",
-        "Whether this member is a witness, which votes but never serves traffic. A witness lets a"
-            + " cluster with two balancers keep its quorum when one fails.");
+        "Whether the member NAME is a witness, which votes but never serves traffic. A witness lets"
+            + " a cluster with two balancers keep its quorum when one fails.");
     add(
         "cluster.election-timeout",
         "Followers elect a new leader after this long without contact from the current leader.");
@@ -109,12 +109,12 @@ final class SettingTexts {
     add(
         "cluster.durability",
         "Controls when a member acknowledges a log entry. With fsync, the member waits until the"
-            + " entry is on disk. With os, it does not wait. This is faster, but a power failure or"
-            + " kernel crash can lose the latest entries.");
+            + " entry is on disk. With the value os, the member does not wait for the disk. That"
+            + " mode is faster, but a power failure or kernel crash can lose the latest entries.");
     add(
         "cluster.min-free",
         "The minimum free space on the file system of data-dir. With less free space, the member"
-            + " gives up leadership and leaves the cluster until space is freed. If less than twice"
+            + " gives up leadership and stops replicating until space is freed. If less than twice"
             + " this amount is free, ssyncdctl status shows a warning.");
     add(
         "cluster.allow",
@@ -128,7 +128,7 @@ final class SettingTexts {
             + " the daemon's user. Members with a key cannot communicate with members without one."
             + " To add a key to a running cluster, restart the members one at a time, the leader"
             + " last. A cluster of three has no quorum while the second member restarts, because"
-            + " only one of the other two has the key.");
+            + " the other two cannot communicate: one already has the key, and one does not.");
     add(
         "cluster.digest-interval",
         "How often the members compare digests of their replicated state while it is changing.");
@@ -158,28 +158,30 @@ final class SettingTexts {
   private static void promotion() {
     add(
         "promotion.write",
-        "The record kinds that a new leader writes to Pound or the kernel before it starts to"
-            + " replicate its own changes. The leader writes the kinds in the listed order.");
+        "The kinds of sticky sessions (http for Pound, recent for xt_recent, nft for nftables) that"
+            + " a new leader restores from the replicated state before it starts to replicate its"
+            + " own changes. The leader restores these kinds in the listed order.");
     add(
         "promotion.vip",
         "The VIPs that receive client traffic. If this is set, the leader replicates its local"
             + " session changes only while it holds one of these VIPs.");
     add(
         "promotion.track-file",
-        "The file in which ssyncd reports this member's readiness as a number: 100 for ready, 50"
-            + " for degraded and 0 for not ready. keepalived adds that number to its VRRP"
-            + " priority.");
+        "The file in which ssyncd reports how ready this member is to take over the VIP, as a"
+            + " number: 100 for ready, 50 for degraded and 0 for not ready. keepalived adds that"
+            + " number to its VRRP priority.");
     add(
         "promotion.deadline",
-        "How long a new leader may take to write all records to Pound and the kernel. After this"
-            + " time, the leader reports itself as degraded and serves with the records that it has"
-            + " written.");
+        "How long a new leader may take to write all replicated sessions to Pound and the kernel."
+            + " After this time, the leader reports itself as degraded and serves clients with the"
+            + " sessions that it has written so far.");
     add(
         "promotion.gate",
-        "Selects the track file value of a member that is not ready. With priority, the value is 0,"
-            + " so the member can still get the VIP if no other member has a higher VRRP priority."
-            + " With strict, the value is -254, which puts keepalived into the FAULT state and"
-            + " keeps the VIP away.");
+        "Selects the number that ssyncd writes to keepalived's track file while this member is not"
+            + " ready to take over the VIP. With the value priority, ssyncd writes 0, so the member"
+            + " can still get the VIP if no other member has a higher VRRP priority. With the value"
+            + " strict, ssyncd writes -254, which puts keepalived into the FAULT state and keeps"
+            + " the VIP away.");
     add(
         "promotion.notify-fifo",
         "The FIFO to which keepalived writes the state changes of its VRRP instances. ssyncd reads"
@@ -208,21 +210,22 @@ final class SettingTexts {
         "files.sets.NAME.path",
         "The directory to keep identical on the file set's members. It must not be a system"
             + " directory such as /etc, and must not contain ssyncd's own files.");
-    add("files.sets.NAME.members", "The members that hold this file set.");
+    add("files.sets.NAME.members", "The members that keep a copy of this file set's directory.");
     add(
         "files.sets.NAME.check",
-        "A program that validates a new version and exits with 0 to accept it. The program sees the"
-            + " new files at the file set's path, while other processes still see the old ones. A"
-            + " version goes live only if no member's check rejects it.");
+        "A program that validates a new version of the file set and exits with 0 to accept it. The"
+            + " program sees the new files at the file set's path, while other processes still see"
+            + " the old ones. ssyncd installs the new files only if no member's check program"
+            + " rejects them.");
     add(
         "files.sets.NAME.reload",
-        "A program that makes the service load a new version. It runs on one member at a time, and"
-            + " on the VIP holder last.");
+        "A program that makes the service that uses these files, such as a proxy, load them after"
+            + " they have changed. It runs on one member at a time, and on the VIP holder last.");
     add(
         "files.sets.NAME.collect",
-        "How local edits are published. With auto, ssyncd publishes them automatically. With"
-            + " by-hand, ssyncd reports the edits, and you publish them with ssyncdctl files"
-            + " write.");
+        "How local edits to the file set are published to the other members. With auto, ssyncd"
+            + " publishes them automatically. With by-hand, ssyncd reports the edits, and you"
+            + " publish them with ssyncdctl files write.");
     add(
         "files.sets.NAME.only",
         "Limits replication to the files and directories that match these patterns. The patterns"
@@ -234,8 +237,11 @@ final class SettingTexts {
             + " Editors' temporary files are always excluded.");
     add(
         "files.sets.NAME.settle",
-        "Local edits are published after the directory has been unchanged for this long.");
-    add("files.sets.NAME.keep", "The number of versions to keep for comparison and rollback.");
+        "ssyncd publishes local edits to the other members after the file set's directory has been"
+            + " unchanged for this long.");
+    add(
+        "files.sets.NAME.keep",
+        "The number of published versions of the file set to keep for comparison and rollback.");
   }
 
   private static void data() {
@@ -245,26 +251,34 @@ final class SettingTexts {
             + " listens on the same IP address as for Raft traffic.");
     add(
         "data.every",
-        "How often the leader takes a generation (a snapshot) of each dataset that has changed.");
+        "How often the leader takes a snapshot (called a generation) of each ZFS or btrfs dataset"
+            + " that has changed.");
     List<String> periods = List.of("seconds", "minutes", "hours", "days");
     for (String each : periods) {
       add(
           "data.keep." + each,
-          "For how many "
+          "The number of "
               + each
-              + " ssyncd keeps one snapshot each. The value 3 keeps the newest snapshot from each"
+              + " for which ssyncd retains one snapshot of a dataset per "
+              + each.substring(0, each.length() - 1)
+              + ". For example, the value 3 keeps the newest snapshot from each"
               + " of the last 3 "
               + each
               + " in which a snapshot was taken.");
     }
     add(
         "data.away",
-        "How long a member can be unreachable and still catch up with an incremental transfer.");
+        "How long a member can be unreachable and still update its dataset replicas by an"
+            + " incremental transfer instead of a full one.");
     add(
         "data.min-free",
-        "The minimum free space in the pool. With less free space, ssyncd first deletes old"
-            + " generations (snapshots) and then stops creating new ones.");
-    add("data.limit", "The maximum rate at which this member pulls all datasets together.");
+        "The minimum free space in the ZFS pool or btrfs file system that holds a dataset. With"
+            + " less free space, ssyncd first deletes old generations (snapshots) and then stops"
+            + " creating new ones.");
+    add(
+        "data.limit",
+        "The bandwidth limit for the dataset snapshots that this member downloads, summed over all"
+            + " datasets.");
     add("data.streams", "The number of datasets that this member pulls in parallel.");
     add(
         "data.sets.NAME.zfs",
@@ -278,7 +292,7 @@ final class SettingTexts {
         "data.sets.NAME.copies",
         "Where ssyncd stores this dataset's replica and snapshots: a ZFS dataset in the same pool,"
             + " or a directory on the same btrfs mount. ssyncd creates it if necessary. Several"
-            + " datasets can share it.");
+            + " datasets can share this location.");
     add(
         "data.sets.NAME.unreplicated",
         "Mount points and nested subvolumes, relative to the dataset, that are intentionally not"
@@ -310,19 +324,22 @@ final class SettingTexts {
       case CAUGHT_UP ->
           "when this member, as the new leader, has applied all committed log entries";
       case WRITING ->
-          "when this member, as the new leader, starts to write records to Pound and the kernel";
+          "when this member, as the new leader, starts to write the replicated sessions to Pound"
+              + " and the kernel";
       case VERIFIED ->
-          "when this member, as the new leader, has finished writing records to Pound and the"
-              + " kernel";
+          "when this member, as the new leader, has finished writing the replicated sessions to"
+              + " Pound and the kernel";
       case INGESTING ->
           "when this member, as the new leader, starts to replicate its local changes";
       case DRAINING -> "when this member stops being the leader";
       case QUORUM_LOST -> "when this member loses contact with the quorum";
       case QUORUM_BACK -> "when this member first reaches a quorum, and whenever it regains one";
-      case ANY -> "whenever this member changes its state, or gains or loses the quorum";
+      case ANY ->
+          "whenever this member changes its role or enters the next step of becoming leader, or"
+              + " gains or loses the quorum";
       case DATA_LIVE ->
-          "when a dataset becomes live on this member, so that the services that write to it can"
-              + " start";
+          "when a dataset becomes writable on this member as the new leader, so that the services"
+              + " that write to it can start";
     };
   }
 }

@@ -32,10 +32,10 @@ public enum WarningCatalogue {
       "The cluster has no quorum",
       "Start the other members, or restore the network between them.",
       "No changes can be committed, because a majority of the members is unreachable or too slow.",
-      "Start the missing members. Meanwhile the VIP holder restores sessions from its local replica"
-          + " after `promotion.deadline`. If neither `promotion.vip` nor `notify-fifo` identifies"
-          + " the VIP holder, run `ssyncdctl write all --last-known` on the balancer that receives"
-          + " the traffic.",
+      "Start the missing members. If the quorum is still missing after `promotion.deadline`, the"
+          + " VIP holder writes its local copy of the replicated sessions to Pound and the kernel."
+          + " If neither `promotion.vip` nor `notify-fifo` identifies the VIP holder, run"
+          + " `ssyncdctl write all --last-known` on the balancer that receives the traffic.",
       WarningField.LAST_KNOWN) {
     @Override
     public String advice(Warning warning) {
@@ -59,8 +59,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This daemon is not a member of the cluster",
       "Run ssyncdctl member add on a member, or stop this daemon.",
-      "The other members do not recognise this daemon. It has not been added yet, it was removed,"
-          + " or the cluster was recovered under another name.",
+      "The other members do not recognise this daemon. Either this daemon has not been added yet,"
+          + " or it was removed, or a disaster recovery gave the cluster a new name.",
       "Follow the message, which gives either the command that adds this member or the steps to"
           + " rejoin with an empty data directory. If the removal was intended, stop this daemon."),
   MEMBERS_DIFFER(
@@ -71,7 +71,7 @@ public enum WarningCatalogue {
       "Update the list of members in the configuration file.",
       "The members in this member's configuration file differ from the cluster's membership. The"
           + " cluster's membership applies.",
-      "Update the file. The message names the difference."),
+      "Update `cluster.members` in the configuration file. The message names the difference."),
   NOT_READY(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -165,9 +165,9 @@ public enum WarningCatalogue {
       "Find the diverged member with ssyncdctl diff, and rebuild its replica.",
       "The replicated state differs between members at the same log index. The message names the"
           + " members and the affected farms, tables or maps.",
-      "`ssyncdctl digest` compares again, and `ssyncdctl diff MEMBER MEMBER` lists the records."
-          + " Stop the member that differs from the majority, empty its data directory and start"
-          + " it. That member then copies the state from the others."),
+      "`ssyncdctl digest` compares the members' checksums again, and `ssyncdctl diff MEMBER MEMBER`"
+          + " lists the records that differ. Stop the member that differs from the majority, empty"
+          + " its data directory and start it. That member then copies the state from the others."),
   RESTORE_UNFINISHED(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -195,7 +195,7 @@ public enum WarningCatalogue {
       "Restore the quorum. This member then replicates its new sessions.",
       "This member served clients without a quorum, so it holds sessions that are not replicated."
           + " When the quorum returns, it requests leadership to replicate them. If Pound restarts"
-          + " meanwhile, the daemon restores Pound's sessions.",
+          + " before the quorum returns, the daemon writes the sessions back into Pound.",
       "Start the missing members, and do not move the VIP until the warning clears."),
   CERTIFICATE_EXPIRES(
       Topic.CLUSTER,
@@ -205,8 +205,8 @@ public enum WarningCatalogue {
       "Run ssyncd tls member NAME --out DIR on the CA host; copy the files here.",
       "This member's certificate expires within 14 days or has expired. No member can connect once"
           + " it has expired.",
-      "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace the two old"
-          + " files with the new ones. No restart is needed."),
+      "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace this member's"
+          + " certificate and key files with the new ones. No restart is needed."),
   TLS_RENEWAL_FAILED(
       Topic.CLUSTER,
       Severity.DEGRADED,
@@ -233,8 +233,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The pair has no shared key",
       "Give both daemons the same --key-file.",
-      "In pair mode with `--insecure`, the daemons have no shared key and trust anyone who can"
-          + " reach the port. Only the log at startup reports this.",
+      "When two daemons run without a configuration file (pair mode) and with `--insecure`, they"
+          + " have no shared key and trust anyone who can reach the port. Only the log at startup"
+          + " reports this.",
       "Start both daemons with the same `--key-file`."),
   ALL_ADDRESSES(
       Topic.CLUSTER,
@@ -242,8 +243,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The master in pair mode listens on all addresses",
       "Use -a or --bind, or restart after the backup has joined.",
-      "In pair mode, the master (`ssyncd -M`) listens on all of its host's addresses, because the"
-          + " backup daemon has never connected. Only the log at startup reports this.",
+      "In a pair of daemons without a configuration file, the master (`ssyncd -M`) listens on all"
+          + " of its host's addresses. The backup daemon has never connected, so the master does"
+          + " not yet know which address the backup uses. Only the log at startup reports this.",
       "Choose one address with `-a` or `--bind`, or restart the master after the backup has"
           + " connected."),
   POUND_UNREACHABLE(
@@ -252,9 +254,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound is not reachable",
       "Start that Pound with -s, and check http.socket-dir.",
-      "No process listens on the farm's session socket. If this happens on the leader and the VIP"
-          + " follows the leader, leadership and the VIP move after one second to a member whose"
-          + " Pounds are running.",
+      "No process listens on the farm's session socket. If this happens on the leader and"
+          + " keepalived is set up to move the VIP to the leader, leadership and the VIP move after"
+          + " one second to a member whose Pound processes are running.",
       "Start the farm's Pound with `-s`. Check that `http.socket-dir` contains its socket, and that"
           + " `Name` in its `pound.cfg` is the farm's name."),
   POUND_STALLED(
@@ -273,9 +275,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The session socket does not speak Pound's protocol",
       "Check that the socket belongs to Zevenet's version of Pound.",
-      "The data from a farm's session socket does not follow Pound's protocol. The message gives"
-          + " the position of the invalid data.",
-      "Check that the process is Zevenet's version of Pound."),
+      "The data from a farm's session socket does not follow Pound's protocol. The message says"
+          + " where in the stream the invalid data is.",
+      "Check that the process behind the session socket is Zevenet's fork of the Pound proxy."),
   POUND_PEER_REFUSED(
       Topic.POUND,
       Severity.DEGRADED,
@@ -309,8 +311,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound sends no session events",
       "Restart that Pound, or kill -9 its worker if it has a monitor process.",
-      "Pound creates sessions but sends no session events, so they are not replicated. This happens"
-          + " after a daemon that was connected to Pound was killed.",
+      "Pound creates sessions but sends no session events, so they are not replicated. Pound gets"
+          + " into this state when an ssyncd daemon is killed while it is connected to Pound.",
       "Run `kill -9` on the worker process whose pid the message names. Pound's monitor process"
           + " starts a new worker, which serves clients 2 s later. Do not use a plain `kill`, which"
           + " removes Pound's control socket, or `SIGHUP`, which stops Pound. If Pound has no"
@@ -335,7 +337,7 @@ public enum WarningCatalogue {
       "The leader's Pound sends no session events",
       "Follow the advice for pound-deaf.",
       "This member is the leader, but one of its Pounds sends no session events (`pound-deaf`)."
-          + " Leadership moves to a member with more working Pounds, if there is one.",
+          + " Leadership moves to a member on which more Pound processes work, if there is one.",
       "See `pound-deaf`."),
   MEMBER_UNPREPARED(
       Topic.POUND,
@@ -346,10 +348,11 @@ public enum WarningCatalogue {
       "After a failover to this member, its Pound would refuse a farm's sessions. Usually"
           + " `pound.cfg` changed after Pound started, so ssyncd does not know which configuration"
           + " Pound runs. If the VIP follows the leader (`promotion.track-file`), other members are"
-          + " preferred as leader. `ssyncdctl switch master` on the affected member needs `--force`"
-          + " while another member is better prepared.",
-      "Run `status` on that member for the cause. Restart its Pound. The restart affects no client"
-          + " while another member serves."),
+          + " preferred as leader. `ssyncdctl switch master` on the affected member makes it the"
+          + " leader only with `--force`, as long as another member is better prepared for a"
+          + " failover.",
+      "Run `status` on that member for the cause. Restart its Pound. Restarting that Pound affects"
+          + " no client while another member holds the VIP."),
   CONFIGURATION_NEWER_THAN_PROCESS(
       Topic.POUND,
       Severity.DEGRADED,
@@ -357,11 +360,13 @@ public enum WarningCatalogue {
       "pound.cfg changed after Pound started",
       "Restart that Pound.",
       "A farm's `pound.cfg` changed after Pound started and before this daemon read it, so Pound's"
-          + " running configuration is unknown. Its sessions are replicated by the position of"
-          + " their service and backend instead of by name. No sessions are written to that Pound.",
+          + " running configuration is unknown. ssyncd therefore identifies each session's service"
+          + " and backend by their order in `pound.cfg` instead of by name. No sessions are written"
+          + " to that Pound.",
       "Restart that Pound. On a standby, you can restart Pound at once without affecting clients."
-          + " Until then, do not reorder `pound.cfg` on any balancer: a session could be assigned"
-          + " to another service's backend with the same address."),
+          + " Until that Pound has restarted, do not reorder the services or backends in"
+          + " `pound.cfg` on any balancer: a session could be assigned to another service's backend"
+          + " with the same address."),
   RESTART_PENDING(
       Topic.POUND,
       Severity.DEGRADED,
@@ -370,8 +375,8 @@ public enum WarningCatalogue {
       "Check ssyncdctl write --dry-run http, then restart that Pound.",
       "The services, backends or session settings in a farm's `pound.cfg` have changed since Pound"
           + " read the file. The old configuration applies until Pound restarts.",
-      "Restart that Pound. `ssyncdctl write --dry-run http` lists the sessions that the new file"
-          + " would refuse."),
+      "Restart that Pound. `ssyncdctl write --dry-run http` lists the sessions that Pound would"
+          + " refuse with the new `pound.cfg`."),
   CONFIGURATION_DIFFERS(
       Topic.POUND,
       Severity.DEGRADED,
@@ -407,9 +412,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Services have different names on this member",
       "Use the same service names everywhere; see ssyncdctl write --dry-run http.",
-      "This host's Pound would refuse sessions although it has their backends, because its"
-          + " `pound.cfg` names their services differently. If a service was renamed on all"
-          + " members, the warning clears when the old sessions expire.",
+      "This host's Pound would refuse some replicated sessions, because their service has a"
+          + " different name in this host's `pound.cfg`, although the backends match. If a service"
+          + " was renamed on all members, the warning clears when the old sessions expire.",
       "Use the same service names on all members. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   SESSIONS_REFUSED(
@@ -418,9 +423,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This member's Pound would refuse sessions",
       "Use the same pound.cfg everywhere; see ssyncdctl write --dry-run http.",
-      "This host's `pound.cfg` has several services with the same name on one port, or a different"
-          + " address for a backend. A failover to this host would send clients to other backends."
-          + " The message gives the reason.",
+      "This host's `pound.cfg` has several services with the same name on one port, or gives a"
+          + " backend a different address than the replicated sessions do. A failover to this host"
+          + " would send clients to other backends. The message gives the reason.",
       "Correct `pound.cfg` and restart that Pound. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   GLOBAL_SESSIONS(
@@ -430,10 +435,11 @@ public enum WarningCatalogue {
       "Sessions of Pound's global services are not replicated",
       "Move these services into a listener in pound.cfg.",
       "Pound does not report which global service (one outside any listener) a session belongs to,"
-          + " so these sessions are not replicated. The first backend of the first service is also"
-          + " affected if a global service has a backend with the same address. ssyncd cannot tell"
-          + " the sessions of those two backends apart, so it replicates neither."
-          + " `ssyncd_sessions_untold_total` counts the affected sessions.",
+          + " so these sessions are not replicated. Pound reports every session of a global service"
+          + " as belonging to the first backend of the first listener's first service. If a global"
+          + " service has a backend with the same address as that backend, ssyncd cannot tell their"
+          + " sessions apart and replicates the sessions of neither. `ssyncd_sessions_untold_total`"
+          + " counts the affected sessions.",
       "Move these services into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
       Topic.POUND,
@@ -462,21 +468,22 @@ public enum WarningCatalogue {
       "Clients reach a follower",
       "Move the VIP, or run ssyncdctl switch master on this member.",
       "A follower's Pound has received client traffic for 30 s. The message says whether the new"
-          + " sessions are forwarded to the leader. They are not forwarded if another host holds"
-          + " the VIP, if `http.adopt = never` is set, or if the leader is unreachable or runs"
-          + " 1.0.0.",
-      "Move the VIP, or run `ssyncdctl switch master` on this member."),
+          + " sessions are forwarded to the leader. The follower does not forward its new sessions"
+          + " if another host holds the VIP, if `http.adopt = never` is set, or if the leader is"
+          + " unreachable or runs ssyncd 1.0.0.",
+      "Move the VIP to the leader, or make this member the leader with `ssyncdctl switch master`."),
   NOT_KEPT_CURRENT(
       Topic.POUND,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A standby's Pound is not up to date",
       "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
-      "The standby sync (`http.materialise`) to a Pound is paused or incomplete. With `http.adopt ="
-          + " never`, the sync pauses while that Pound has traffic or this host holds the VIP. If"
-          + " the VIP holder is unknown, it also pauses just after this member loses leadership."
-          + " The sync is incomplete just after the daemon or Pound has started. A failover to this"
-          + " member would wait for the missing sessions.",
+      "The standby sync, which continuously writes replicated sessions to a follower's Pound"
+          + " (`http.materialise`), is paused or incomplete. With `http.adopt = never`, the sync"
+          + " pauses while that Pound has traffic or this host holds the VIP. If ssyncd does not"
+          + " know which host holds the VIP, the sync also pauses just after this member loses"
+          + " leadership. The sync is incomplete just after the daemon or Pound has started. A"
+          + " failover to this member would wait for the missing sessions.",
       "Move the VIP to the leader, or leadership to the VIP holder. The standby sync resumes 5 s"
           + " after this Pound's last client traffic, or 5 s after this member lost leadership. If"
           + " this member's daemon or Pound has just started, wait for the warning to clear before"
@@ -497,21 +504,23 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Some records could not be restored on this host",
       "Run ssyncdctl write all --dry-run for the records and reasons.",
-      "Some records of the last write were refused, or had a different value when read back. The"
-          + " warning clears after a complete write, when Pound restarts, or when another member"
-          + " becomes leader. It also clears once every record that existed at that write has"
-          + " expired or been used again.",
-      "`ssyncdctl write all --dry-run` lists the records and reasons. Usually this host's"
-          + " `pound.cfg` or rules differ from those of the other members."),
+      "When ssyncd last wrote replicated records to Pound or the kernel, some were refused or had a"
+          + " different value when read back. The warning clears after a write in which every"
+          + " record is accepted, when Pound restarts, or when another member becomes leader. The"
+          + " warning also clears once every record that existed at the time of the incomplete"
+          + " write has expired or been used by its client again.",
+      "`ssyncdctl write all --dry-run` lists the refused records and the reason for each. Usually"
+          + " this host's `pound.cfg` or firewall rules differ from those of the other members."),
   PROMOTION_LATE(
       Topic.WRITES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "The promotion is taking longer than its deadline",
       "Wait. If the warning sink-failed is also shown, fix its cause.",
-      "This member has been the leader for longer than `promotion.deadline`, and is still restoring"
-          + " records. The message counts the missing records of each farm or record kind. Farms"
-          + " that are already restored are being served.",
+      "This member has been the leader for longer than `promotion.deadline`, and is still writing"
+          + " the replicated sessions to Pound or the kernel. The message counts the missing"
+          + " records of each farm or record kind. This member already serves the farms whose"
+          + " sessions it has finished writing.",
       "Wait. If `sink-failed` is also reported, fix that."),
   NOT_WRITTEN(
       Topic.WRITES,
@@ -519,9 +528,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Some records would not be restored after a failover",
       "Enable or start the farm or record kind here, and check promotion.write.",
-      "The cluster holds records that this member would not restore after a failover. Their farm or"
-          + " record kind was stopped with `ssyncdctl stop`, is not configured on this host, or is"
-          + " excluded from `promotion.write`.",
+      "The cluster holds replicated records that this member would not write to Pound or the kernel"
+          + " after a failover. Their farm or record kind was stopped with `ssyncdctl stop`, is not"
+          + " configured on this host, or is excluded from `promotion.write`.",
       "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
           + " `promotion.write`. If no member needs the records any more, delete them with"
           + " `ssyncdctl clear`."),
@@ -533,8 +542,8 @@ public enum WarningCatalogue {
       "Run ssyncdctl clear or purge again, or the records are replicated again.",
       "Records that `ssyncdctl clear` or `purge` removed from the replicated state are still in"
           + " this host's kernel. The message gives the cause.",
-      "Run `clear` or `purge` again. Otherwise the records are replicated again when this member"
-          + " becomes leader."),
+      "Run `clear` or `purge` again. If the records stay in this host's kernel, they return to the"
+          + " replicated state when this member becomes leader."),
   TABLE_FULL(
       Topic.WRITES,
       Severity.DEGRADED,
@@ -550,7 +559,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Changes were too large for a Raft log entry",
       "This is a bug. Report it with the daemon's log.",
-      "Within the last hour, changes were lost because they did not fit into a log entry.",
+      "Within the last hour, some changes to sessions were not replicated, because they did not fit"
+          + " into a Raft log entry.",
       "This is a bug. Report it with the daemon's log."),
   FEED_REFUSED(
       Topic.WRITES,
@@ -568,8 +578,8 @@ public enum WarningCatalogue {
       "Replication is started for too many farms",
       "Stop some farms: ssyncdctl stop http FARM",
       "Replication is started for more than 256 farms. The farms beyond that limit are not"
-          + " replicated. All xt_recent tables together count as one farm, and so do all nftables"
-          + " maps.",
+          + " replicated. For this limit, all xt_recent tables together count as one farm, and all"
+          + " nftables maps count as another.",
       "Stop some farms with `ssyncdctl stop http FARM`."),
   TABLE_EMPTIED(
       Topic.KERNEL,
@@ -578,8 +588,9 @@ public enum WarningCatalogue {
       "A kernel table or map was recreated empty",
       "Find out which program reloads the firewall rules so often.",
       "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
-          + " The daemon restores its records, at most once every 10 s. The daemon does not restore"
-          + " records that you delete from an existing table or map.",
+          + " The daemon refills the table or map from the replicated state, at most once every 10"
+          + " s. The daemon does not restore records that you delete from an existing table or"
+          + " map.",
       "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
@@ -595,19 +606,19 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "An xt_recent table is missing",
       "Load the same iptables rules as on the other members.",
-      "The cluster has entries for a table that no rule on this host uses, or that `recent.tables`"
-          + " excludes. The entries stay in the replicated state, but are not written to this"
-          + " host's kernel.",
-      "Load the same rules as on the other members. If the farm no longer exists, run `ssyncdctl"
-          + " clear recent TABLE`."),
+      "The cluster has entries for an xt_recent table that no iptables rule on this host uses, or"
+          + " that `recent.tables` excludes. The entries stay in the replicated state, but are not"
+          + " written to this host's kernel.",
+      "Load the same iptables rules as on the other members. If the farm no longer exists, run"
+          + " `ssyncdctl clear recent TABLE`."),
   TABLE_LIMIT(
       Topic.KERNEL,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "An xt_recent table is too small",
       "Give xt_recent the same ip_list_tot on all members.",
-      "An xt_recent table on this host is too small for the replicated entries. The oldest entries"
-          + " are not restored.",
+      "An xt_recent table on this host is too small for the replicated entries. The oldest"
+          + " replicated entries are not written to this host's kernel.",
       "Give `xt_recent` the same `ip_list_tot` on all members."),
   TABLE_UNREADABLE(
       Topic.KERNEL,
@@ -634,7 +645,7 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "An internal error occurred while reading kernel tables",
       "This is a bug. Report it with the daemon's log.",
-      "An internal error prevented ssyncd from reading the tables. The read is retried.",
+      "An internal error prevented ssyncd from reading the xt_recent tables. The read is retried.",
       "This is a bug. Report it with the daemon's log."),
   TABLE_HITS(
       Topic.KERNEL,
@@ -664,7 +675,7 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Expired entries cannot be removed",
       "Fix the cause named above. The daemon retries every 0.5 s.",
-      "Expired entries cannot be removed from a kernel table.",
+      "ssyncd cannot remove expired entries from a table in this host's kernel.",
       "Fix the cause that the message names. The daemon retries every 0.5 s."),
   CONNTRACK_FAILED(
       Topic.KERNEL,
@@ -672,9 +683,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The conntrack tool is not running",
       "Check that the daemon has CAP_NET_ADMIN; modprobe nf_conntrack_netlink.",
-      "The tool in `recent.conntrack` does not run, so ssyncd detects new clients later, at its"
-          + " next poll of the xt_recent tables.",
-      "The message gives the cause. The tool needs CAP_NET_ADMIN and the kernel's"
+      "The `conntrack` program (set by `recent.conntrack`) does not run, so ssyncd detects new"
+          + " clients later, at its next poll of the xt_recent tables.",
+      "The message gives the cause. The `conntrack` program needs CAP_NET_ADMIN and the kernel's"
           + " `nf_conntrack_netlink`."),
   CONNTRACK_SILENT(
       Topic.KERNEL,
@@ -717,7 +728,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "An nftables map is almost full",
       "Raise the map's size in the nftables rules on all members.",
-      "A map is 90% full. When it is full, new clients are served but get no sticky session.",
+      "An nftables map is 90% full. When the map is completely full, new clients are served but get"
+          + " no sticky session.",
       "Raise the map's `size` in the nftables rules on all members."),
   NFT_MAPS_TWICE(
       Topic.KERNEL,
@@ -744,11 +756,12 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The leader does not hold the VIP",
       "If this persists, move the VIP or run ssyncdctl switch backup.",
-      "This member is the leader but does not hold the VIP, so it ingests no sessions. The message"
-          + " names the VIP holder.",
+      "This member is the leader but does not hold the VIP, so it does not replicate its local"
+          + " sessions. The message names the VIP holder.",
       "Wait first, because leadership moves to the VIP holder after the `promotion.hold-down`"
-          + " delay. If the warning persists, move the VIP or run `ssyncdctl switch backup`. If no"
-          + " member holds the VIP, keepalived's log gives the cause."),
+          + " delay. If the warning persists, move the VIP to this member, or give up leadership"
+          + " with `ssyncdctl switch backup`. If no member holds the VIP, keepalived's log gives"
+          + " the cause."),
   VIP_TWICE(
       Topic.VIP,
       Severity.DEGRADED,
@@ -757,8 +770,8 @@ public enum WarningCatalogue {
       "Check that keepalived runs on these hosts and that VRRP is not blocked.",
       "More than one host holds the VIP. The network is partitioned, or keepalived was killed and"
           + " did not remove the VIP. The message names the hosts.",
-      "Restore VRRP traffic between them. On a host where keepalived was killed, start keepalived"
-          + " or remove the VIP with `ip addr del`."),
+      "Restore VRRP traffic between the hosts that hold the VIP. On a host where keepalived was"
+          + " killed, start keepalived or remove the VIP with `ip addr del`."),
   VIP_UNKNOWN(
       Topic.VIP,
       Severity.DEGRADED,
@@ -768,16 +781,18 @@ public enum WarningCatalogue {
       "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
           + " addresses, or `promotion.vip` is not set and keepalived has sent no notification"
           + " since the daemon started.",
-      "Set `promotion.vip`. Otherwise the warning clears with keepalived's next notification."
-          + " Reloading keepalived does not always send one."),
+      "Set `promotion.vip`. If you leave that key unset, the warning clears when keepalived next"
+          + " reports a VRRP state through its notify FIFO. A reload of keepalived does not always"
+          + " cause such a report."),
   VIP_REFUSED(
       Topic.VIP,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "keepalived would not take the VIP on a host",
       "Start keepalived on that host. If it runs, read its log.",
-      "keepalived would not take the VIP on a host, regardless of the track file. Either keepalived"
-          + " is stopped, or one of its checks has failed, such as the HTTP check of Pound.",
+      "On one host, keepalived would not take the VIP, whatever priority ssyncd writes to the track"
+          + " file. Either keepalived is stopped, or one of its checks has failed, such as the HTTP"
+          + " check of Pound.",
       "Read keepalived's log on that host, and check whether its Pound hangs."),
   VIP_FLAPS(
       Topic.VIP,
@@ -794,11 +809,11 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The track file cannot be written",
-      "Check the permissions, free space and disk of its directory.",
+      "Check the permissions, free space and disk of the track file's directory.",
       "`promotion.track-file` cannot be written, or its disk hangs. If the outdated value in the"
           + " file gives this host too high a keepalived priority, the daemon tries to delete the"
           + " file.",
-      "Check the permissions, free space and disk of its directory."),
+      "Check the permissions, free space and disk of the track file's directory."),
   NOTIFY_FIFO(
       Topic.VIP,
       Severity.DEGRADED,
@@ -819,8 +834,8 @@ public enum WarningCatalogue {
       "The configuration of a [file set](../guides/file-sets.md) differs between members, one"
           + " member lacks the file set, or two members share one directory. The message names the"
           + " keys that differ. The leader's configuration decides which members hold the file set."
-          + " No version can be published until every member, including witnesses, has a `files`"
-          + " section.",
+          + " No change to a file set can be published until the configuration of every member,"
+          + " including witnesses, has a `files` section.",
       "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
           + " `path` and `members` need a restart."),
   FILES_UNPUBLISHED(
@@ -829,9 +844,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Local edits are not published",
       "Review with ssyncdctl files diff SET; publish with files write SET.",
-      "This host's files differ from the live version. Either ssyncd refused to publish an edit, or"
-          + " the edit is waiting for a quorum or, with `collect = by-hand`, for you to run `files"
-          + " write`.",
+      "This host has a local edit to a file set that is not published to the other members. Either"
+          + " ssyncd refused the edit, or the cluster has no quorum, or `collect = by-hand` is set"
+          + " and you have not run `ssyncdctl files write` yet.",
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
           + " restore SET --last-known` undoes it."),
   FILES_WITHHELD(
@@ -852,8 +867,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A file set has not been started",
       "On the member with the correct files, run ssyncdctl files write SET.",
-      "A [file set](../guides/file-sets.md) is declared but has no published version yet. None of"
-          + " its files are replicated.",
+      "A [file set](../guides/file-sets.md) is configured, but no member has published its files to"
+          + " the cluster yet. None of its files are replicated.",
       "Run `ssyncdctl files write SET` on the member that has the correct files."),
   FILES_DISPLACED(
       Topic.FILES,
@@ -861,11 +876,13 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A local edit was replaced or rolled back",
       "Review the conflict copy, then run ssyncdctl files dismiss SET.",
-      "A local edit was [replaced or rolled back](../guides/file-sets.md#displaced-edits), and no"
-          + " published version contains it. Every member reports the affected member, the file,"
-          + " the reason and the path of the conflict copy. If the edit only deleted a file or"
-          + " changed its owner or mode, the warning appears but no conflict copy is made. The"
-          + " warning affects neither leadership nor the VIP.",
+      "A local edit to a file set was [overwritten or rolled"
+          + " back](../guides/file-sets.md#displaced-edits), and no published version of the file"
+          + " set contains that edit. The warning appears on every member, and names the affected"
+          + " member, the file, the reason and the path of the saved copy of the edited file (the"
+          + " conflict copy). If the edit only deleted a file or changed its owner or mode, the"
+          + " warning appears but no conflict copy is made. The warning affects neither leadership"
+          + " nor the VIP.",
       "Review the conflict copy on the member that the message names. The warning clears when the"
           + " edit is published, or when you run `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
@@ -874,22 +891,23 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This host has conflict copies of local edits",
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
-      "This host has conflict copies of edits that were replaced or rolled back. Unlike"
-          + " `files-displaced`, this warning also covers copies that remain after `files dismiss`"
-          + " and copies made by release 1.0.0.",
+      "This host has conflict copies: locally edited files that ssyncd saved before it overwrote"
+          + " them or rolled them back. Unlike `files-displaced`, this warning also covers copies"
+          + " that remain after `files dismiss` and copies made by release 1.0.0.",
       "Review `.ssyncd/aside/VERSION` below the file set's `path`, and copy any edits that you need"
-          + " into the live files. Delete those directories to clear the warning. If"
-          + " `files-displaced` names them, run `ssyncdctl files dismiss SET` first."),
+          + " back into the file set. Delete the directories in `.ssyncd/aside` to clear the"
+          + " warning. If the warning `files-displaced` also names these copies, run `ssyncdctl"
+          + " files dismiss SET` before you delete them."),
   FILES_BEHIND(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A member lacks the live version of a file set",
       "Fix the cause named above. The daemon retries.",
-      "A member does not have the live version of a file set, because its `check` program rejects"
-          + " the version, a file's owner is unknown on that host, or its disk is full. The warning"
-          + " also appears if its `reload` program failed, or if the first version was rolled"
-          + " back.",
+      "A member has not installed the current version of a file set, because its `check` program"
+          + " rejects the version, a file's owner is unknown on that host, or its disk is full. The"
+          + " warning also appears if the member's `reload` program failed, or if the first version"
+          + " ever published of the file set was rolled back.",
       "Fix the cause that the message names. The daemon retries."),
   FILES_SHRUNK(
       Topic.FILES,
@@ -898,17 +916,18 @@ public enum WarningCatalogue {
       "Most files of a file set have disappeared",
       "Check the mount, then run ssyncdctl files restore SET --last-known.",
       "More than half of a file set's files are gone on this host, its directory is missing, or"
-          + " another file system is mounted there. The change is not published.",
+          + " another file system is mounted there. ssyncd does not replicate the loss of these"
+          + " files to the other members.",
       "Mount or create the directory. `ssyncdctl files restore SET --last-known` brings deleted"
-          + " files back. `ssyncdctl files write SET --force` deletes them on all members"
-          + " instead."),
+          + " files back. `ssyncdctl files write SET --force` instead confirms the deletion, and"
+          + " removes the missing files from all members."),
   FILES_ONE_COPY(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Only one member has the live version of a file set",
       "Start another member of the file set, so that it makes a second copy.",
-      "Only one member has the live version of a file set. The version is lost if that member's"
+      "Only one member has the current version of a file set. That version is lost if that member's"
           + " disk fails.",
       "Start another member of the file set, so that it makes a second copy."),
   FILES_UNWATCHED(
@@ -926,18 +945,19 @@ public enum WarningCatalogue {
       "The systemd unit blocks a file set",
       "Add the directory to the unit's files.conf drop-in, and restart ssyncd.",
       "The daemon's systemd unit prevents it from updating a file set on this host. The directory"
-          + " is read-only for the daemon, or the `check` program may not create a mount namespace."
-          + " Sticky sessions are not affected.",
-      "Install [files.conf](../../deploy/systemd/files.conf) as a drop-in of the unit, list the"
-          + " directory in it, and restart the daemon."),
+          + " is read-only for the daemon, or the unit forbids the mount namespace in which the"
+          + " file set's `check` program runs. Sticky sessions are not affected.",
+      "Install [files.conf](../../deploy/systemd/files.conf) as a drop-in of the systemd unit, list"
+          + " the file set's directory in that drop-in, and restart the daemon."),
   FILES_PROGRAM(
       Topic.FILES,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "A file set's check or reload program cannot be run",
       "Install the program, or check its path. Sessions are not affected.",
-      "A file set's `check` or `reload` program cannot be run, so no version can be activated on"
-          + " this host. The log at startup and `ssyncd --check` report this.",
+      "A file set's `check` or `reload` program cannot be run, so ssyncd cannot install new"
+          + " versions of the file set on this host. The log at startup and `ssyncd --check` report"
+          + " this.",
       "Install the program, or check its path and permissions."),
   FILES_PLAIN_TEXT(
       Topic.FILES,
@@ -964,8 +984,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A dataset is not live on the leader",
       "Find a replica with ssyncdctl data; run ssyncdctl switch master there.",
-      "The leader has not activated a dataset, so applications cannot use it. `ssyncdctl status` on"
-          + " the leader gives the cause.",
+      "The leader has not made a dataset writable, so applications cannot use it. `ssyncdctl"
+          + " status` on the leader gives the cause.",
       "Start a member that has a replica, or run `ssyncdctl switch master` on one. `ssyncdctl data`"
           + " lists the replicas."),
   DATA_BEHIND(
@@ -974,11 +994,12 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A replica of a dataset is out of date",
       "Run ssyncdctl status on that member; check data.limit and data.port.",
-      "A replica is missing or out of date, or its member reports a failure. A replica is out of"
-          + " date after three `data.every` intervals plus one minute. A failover to that member"
-          + " would lose the newer data.",
-      "Run `ssyncdctl status` on that member. Check that it can reach the leader's `data.port`, and"
-          + " that `data.limit` exceeds the write rate."),
+      "A member's replica of a dataset is missing or out of date, or that member reports a failure."
+          + " A replica is out of date after three `data.every` intervals plus one minute. A"
+          + " failover to that member would lose the newer data.",
+      "Run `ssyncdctl status` on that member. Check that the member can reach the leader's"
+          + " `data.port`, and that the bandwidth limit `data.limit` exceeds the rate at which"
+          + " applications write to the dataset."),
   DATA_AWAY(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -986,21 +1007,23 @@ public enum WarningCatalogue {
       "An absent member will soon need a full dataset transfer",
       "Start that member before its absence exceeds the data.away setting.",
       "An absent member can catch up by an incremental transfer only while the other members keep"
-          + " the last generation that it received. The `data.away` setting limits that time. That"
-          + " generation expires within one day or has expired.",
-      "Start the member before the generation expires. Otherwise it needs a full transfer."),
+          + " the last dataset snapshot that it received. The other members keep that snapshot for"
+          + " the time set in `data.away`. This time ends within one day or has already ended.",
+      "Start the absent member before `data.away` has elapsed. If it returns later, it needs a full"
+          + " transfer of the dataset."),
   DATA_FULL(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "The pool of a dataset is full",
       "To free up space, lower data.keep or run ssyncdctl data drop NAME.",
-      "The pool has too little free space for the incoming data, or less than `data.min-free`. The"
-          + " daemon removes old generations first, and then stops creating new ones.",
-      "Make space in the pool: delete a preserved copy with `ssyncdctl data drop NAME`, or lower"
-          + " `data.keep`. Replication then resumes. Deleting files frees no space while the newest"
-          + " generation still contains them. To replace that generation, run `data snapshot SET`,"
-          + " then `data pull SET` on each other balancer."),
+      "The storage pool has too little free space for an incoming dataset snapshot, or less than"
+          + " `data.min-free`. The daemon deletes old dataset snapshots first, and then stops"
+          + " creating new ones.",
+      "Make space in the pool: delete a preserved copy (unreplicated data that ssyncd kept) with"
+          + " `ssyncdctl data drop NAME`, or lower `data.keep`. Replication then resumes. Deleting"
+          + " files frees no space while the newest snapshot still contains them. To replace that"
+          + " snapshot, run `data snapshot SET`, then `data pull SET` on each other balancer."),
   DATA_BUSY(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1010,7 +1033,8 @@ public enum WarningCatalogue {
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
           + " still uses the dataset. The daemon retries.",
       "Stop the program or remove the mount that the message names. On ZFS, `fuser -vm` finds it."
-          + " Configure the `draining` [hook](hooks.md#hooks) to do this automatically."),
+          + " To release the dataset automatically whenever this member stops being the leader,"
+          + " configure the [`draining` hook](hooks.md#hooks)."),
   DATA_FAILED(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1018,39 +1042,42 @@ public enum WarningCatalogue {
       "A dataset operation failed",
       "Fix the cause named above. The daemon retries.",
       "A dataset operation on this host failed. The daemon retries.",
-      "Fix the cause that the message names. `ssyncd --check` tests the programs and pools."),
+      "Fix the cause that the message names. `ssyncd --check` tests the ZFS or btrfs programs and"
+          + " the storage pools."),
   DATA_ASIDE(
       Topic.DATASETS,
       Severity.NOTICE,
       Privacy.PUBLIC,
       "Unreplicated data was kept as a preserved copy",
       "Recover any files you need, then run ssyncdctl data drop NAME.",
-      "Data that may exist only on this host was kept as a preserved copy instead of being"
-          + " overwritten.",
-      "Copy the files that you need into the live dataset. `ssyncdctl data drop NAME` destroys the"
-          + " preserved copy and clears the warning."),
+      "A dataset on this host may contain changes that were never replicated. Instead of"
+          + " overwriting them, ssyncd kept that data as a separate, preserved copy.",
+      "Copy the files that you need from the preserved copy into the writable dataset on the"
+          + " leader. `ssyncdctl data drop NAME` destroys the preserved copy and clears the"
+          + " warning."),
   DATA_NESTED(
       Topic.DATASETS,
       Severity.DEGRADED,
       Privacy.PRIVATE,
       "Part of a dataset's directory is not replicated",
       "Use plain directories, or list the paths in data.sets.NAME.unreplicated.",
-      "The live dataset contains a nested btrfs subvolume or another file system. Its contents are"
-          + " not replicated, so the standbys are not ready.",
-      "Convert it to a plain directory, or make it a separate dataset. If its contents need no"
-          + " replica, list it in `data.sets.NAME.unreplicated` on all members, and restart them"
-          + " one by one."),
+      "The leader's dataset contains a nested btrfs subvolume or another file system. The nested"
+          + " contents are not replicated, so the standbys are not ready for a failover.",
+      "Convert the nested subvolume or file system to a plain directory, or make it a separate"
+          + " dataset. If its contents need no replica, list its path in"
+          + " `data.sets.NAME.unreplicated` on all members, and restart the members one by one."),
   DATA_STRAY(
       Topic.DATASETS,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A standby has files at a dataset's live path",
       "Copy needed files to the live dataset, then delete them on this standby.",
-      "This standby has files at the path where the dataset is mounted after a failover. They are"
-          + " not replicated, and a failover moves them to a preserved copy.",
-      "Copy the files that you need into the live dataset, and delete them on the standby. If they"
-          + " reappear, use the `follower` [hook](hooks.md#hooks) to stop the program that writes"
-          + " them."),
+      "This standby has files at the path where the dataset is mounted after a failover. These"
+          + " files are not replicated. At a failover, ssyncd moves them out of the way and keeps"
+          + " them as a preserved copy.",
+      "Copy the files that you need into the writable dataset on the leader, and delete them on the"
+          + " standby. If they reappear, use the `follower` [hook](hooks.md#hooks) to stop the"
+          + " program that writes them."),
   DATA_DIFFER(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1078,7 +1105,7 @@ public enum WarningCatalogue {
       "A member's address resolves to loopback, but the cluster spans several hosts. Debian maps a"
           + " host's own name to 127.0.1.1 in `/etc/hosts`. Only the log at startup and `ssyncd"
           + " --check` report this.",
-      "Use the network address in `cluster.members`, or correct `/etc/hosts`."),
+      "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`."),
   BOUND_TO_LOOPBACK(
       Topic.HOST,
       Severity.DEGRADED,
@@ -1087,8 +1114,8 @@ public enum WarningCatalogue {
       "Correct this host's name in /etc/hosts or cluster.members, then restart.",
       "This member cannot connect to a member on another host, because its own address is a"
           + " loopback address. The other hosts are not at fault.",
-      "Use the network address in `cluster.members`, or correct `/etc/hosts`. Then restart this"
-          + " daemon."),
+      "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`. Then"
+          + " restart this daemon."),
   ADDRESS_UNRESOLVED(
       Topic.HOST,
       Severity.NOTICE,
@@ -1107,15 +1134,17 @@ public enum WarningCatalogue {
       "No network interface has this member's address. The daemon exits with code 75. With"
           + " `ip_nonlocal_bind`, it runs but is unreachable. Only the log at startup and `ssyncd"
           + " --check` report this.",
-      "Check that `node` names this host and that its interface is configured."),
+      "Check that the key `node` names the member that runs on this host, and that a network"
+          + " interface has that member's address."),
   SECTION_NOT_ENABLED(
       Topic.HOST,
       Severity.NOTICE,
       Privacy.PRIVATE,
       "A configuration section is ignored because it lacks enabled = true",
       "Set enabled = true in that section, or enabled = false to keep it off.",
-      "The file has a section such as `nft` or `recent` without `enabled`, which defaults to false."
-          + " Only the log at startup, `reload` and `ssyncd --check` report this.",
+      "The configuration file has a section such as `nft` or `recent` without the key `enabled`."
+          + " That key defaults to false, so the section has no effect. Only the log at startup,"
+          + " `reload` and `ssyncd --check` report this.",
       "Set `enabled = true`. An explicit `enabled = false` silences the warning."),
   FORWARDING_OFF(
       Topic.HOST,
@@ -1133,8 +1162,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A part of the setup could not be checked",
       "Run ssyncd --check as root, and check the resolver.",
-      "A host name did not resolve within 2 s, or nftables could not be read. Only the log at"
-          + " startup and `ssyncd --check` report this.",
+      "ssyncd skipped a check of this host's setup, because a host name did not resolve within 2 s,"
+          + " or the host's addresses or nftables rules could not be read. Only the log at startup"
+          + " and `ssyncd --check` report this.",
       "Run `ssyncd --check` as root, and check the resolver."),
   DISK_LOW(
       Topic.HOST,
@@ -1163,8 +1193,8 @@ public enum WarningCatalogue {
       "The data directory was removed or replaced",
       "Restart this daemon while the other members are in sync.",
       "The data directory of a running member was removed or replaced.",
-      "Restart the daemon while a majority of the other members is in sync. It then copies their"
-          + " state."),
+      "Restart the daemon while a majority of the other members is in sync. The restarted daemon"
+          + " then copies the replicated state from the other members."),
   CONTROL_OPEN(
       Topic.HOST,
       Severity.NOTICE,
@@ -1173,7 +1203,8 @@ public enum WarningCatalogue {
       "Set control.mode = \"0660\" and use groups: docs/guides/access.md",
       "`control.mode` lets every user on this host control the cluster with `ssyncdctl`, and even"
           + " delete its replicated records.",
-      "Set it to `0660`, and grant access through groups: see [access](../guides/access.md)."),
+      "Set `control.mode` to `0660`, and grant access through Unix groups: see [the guide to access"
+          + " control](../guides/access.md)."),
   KEY_READABLE(
       Topic.HOST,
       Severity.DEGRADED,
@@ -1189,11 +1220,12 @@ public enum WarningCatalogue {
       "The permissions of a trusted file are too wide",
       "Run the command in the message. The daemon keeps running meanwhile.",
       "A user or group other than root and the daemon's user can change a file that the daemon runs"
-          + " or trusts, or a directory above it. This covers hooks, `poundctl`, `conntrack`,"
-          + " configurations, certificates, the track file and the FIFO. The daemon still works,"
-          + " but does not run a world-writable program. `ssyncd --check` also reports this.",
-      "Run the command in the message. Keep the track file and the FIFO in a directory that only"
-          + " root can write, not in `/tmp`."),
+          + " or trusts, or a directory above it. The files concerned are hook programs,"
+          + " `poundctl`, `conntrack`, configuration files, certificates, and keepalived's track"
+          + " file and notify FIFO. The daemon still works, but does not run a world-writable"
+          + " program. `ssyncd --check` also reports this.",
+      "Run the command in the message. Keep keepalived's track file and notify FIFO in a directory"
+          + " that only root can write, not in `/tmp`."),
   HOOK_FAILED(
       Topic.HOST,
       Severity.DEGRADED,
@@ -1217,8 +1249,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The legacy master is unreachable",
       "Check that the legacy master runs. The daemon retries.",
-      "A running `ssyncdctl import` cannot reach the legacy master. It retries every 5 s, and"
-          + " requests all records again after it reconnects.",
+      "A running `ssyncdctl import` cannot reach the legacy master (the C++ ssyncd that it copies"
+          + " sessions from). The import retries every 5 s, and requests all records again after it"
+          + " reconnects.",
       "Check that the legacy master is running. The message gives the last error."),
   OLD_BACKUPS(
       Topic.OLD_PAIR,
@@ -1229,7 +1262,8 @@ public enum WarningCatalogue {
       "ssyncd sends all sessions, including their keys, in plain text to the legacy backups that"
           + " the `legacy` section allows. Only the log at startup and `ssyncd --check` report"
           + " this.",
-      "Keep them on a private network, and remove `legacy` after the migration."),
+      "Keep the backups that run the C++ ssyncd on a private network, and remove the `legacy`"
+          + " section after the migration."),
   OLD_BACKUPS_NOT_SERVED(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
@@ -1246,8 +1280,8 @@ public enum WarningCatalogue {
       "There is no fix: the legacy protocol limits ids to 255.",
       "Sessions whose service or backend id is above 255 are not sent to legacy backups, because a"
           + " legacy backup would assign them to the wrong service or backend.",
-      "There is no remedy, because the legacy protocol has one byte for an id. Legacy backups"
-          + " cannot take these sessions over."),
+      "There is no remedy, because the legacy protocol has one byte for an id. These sessions are"
+          + " lost in a failover to a backup that runs the C++ ssyncd."),
   OLD_BACKUP_PLACES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
@@ -1255,10 +1289,10 @@ public enum WarningCatalogue {
       "Sessions of unknown backends are not sent to legacy backups",
       "Give this host the same pound.cfg as the other members.",
       "Some sessions are not sent to legacy backups, because the leader's `pound.cfg` lacks their"
-          + " service or backend. The legacy protocol identifies a service or backend by its"
-          + " position in that file.",
+          + " service or backend. The legacy protocol identifies a service or backend by its order"
+          + " in `pound.cfg`, not by name.",
       "Make `pound.cfg` the same on all members, and restart each Pound whose file changed."
-          + " Otherwise the warning clears when these sessions expire."),
+          + " If you change nothing, the warning clears when the unsent sessions expire."),
   OLD_BACKUP_SERVICES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
@@ -1266,8 +1300,8 @@ public enum WarningCatalogue {
       "A legacy backup stores the sessions of only one service per listener",
       "Avoid moving the VIP to that legacy backup, which lacks sessions.",
       "A Pound listener has sessions in several services, but a legacy backup stores the sessions"
-          + " of only one service per listener. The other sessions are lost if that backup takes"
-          + " over.",
+          + " of only one service per listener. The sessions of the listener's other services are"
+          + " lost if that backup takes over.",
       "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to that backup."),
   LEGACY_SOCKET(
       Topic.OLD_PAIR,

@@ -13,21 +13,24 @@ public enum WarningField {
           + " reports it."),
   SUBJECT(
       "subject",
-      "The affected part: `http FARM`, `recent`, `nft`, `files SET`, `dataset SET`, `vip`,"
-          + " `maintenance`, `cluster`, or a plug-in's record kind."),
+      "The component that the warning is about: `http FARM` (a Pound farm), `recent` (the xt_recent"
+          + " tables), `nft` (the nftables maps), `files SET`, `dataset SET`, `vip`, `maintenance`,"
+          + " `cluster`, or the name of a plug-in's record kind."),
   STATE("state", "`catching-up` or `not-ready`."),
   IMPACT(
       "impact",
-      "What a failover to this member would cause: `delay`, `state-lost`, `not-replicated` or"
-          + " `outage`."),
-  PID("pid", "The process that holds Pound's session socket."),
+      "What a failover to this member would cause: `delay` (the takeover waits for a backlog),"
+          + " `state-lost` (some clients get another backend or old data), `not-replicated` (new"
+          + " sessions are not replicated) or `outage` (clients are not served)."),
+  PID("pid", "The ID of the process that holds Pound's session socket."),
   MONITOR(
       "monitor",
       "`true` if a monitor process restarts Pound's worker, `false` if there is none. Absent if"
           + " unknown."),
   LAST_KNOWN(
       "lastKnown",
-      "`true` if this member has a local replica that `write all --last-known` can write.");
+      "`true` if this member has a local copy of the replicated sessions, which `ssyncdctl write"
+          + " all --last-known` can write to Pound and the kernel without a quorum.");
 
   /** A field with its value. */
   public record Value(WarningField field, String value) {}

@@ -18,19 +18,22 @@ public final class WarningsPage {
       """
       # Warnings
 
-      `ssyncdctl status` ends with its warnings, grouped by cause. A line with `!` starts a group, lines with `+` add its
-      effects and other warnings with the same advice, and the line with `->` gives that advice. Scripts should read `code`,
+      `ssyncdctl status` ends with its warnings, grouped by cause. In each group, the line marked `!` is the main warning.
+      Lines marked `+` are consequences of the main warning, or other warnings that need the same action. The line marked `->`
+      says what to do. Scripts should read `code`,
       `severity` and `fields` from [`-o json`](json.md), because the wording of a message can change in any release.
 
       | Severity | Exit code of `status` and `health` |
       |---|---|
-      | notice | Not affected. |
-      | degraded | 1, or 2 without a quorum. |
-      | critical | As for degraded. The member replicates nothing, and the status page shows the warning in red. |
+      | notice | A notice does not change the exit code. |
+      | degraded | The exit code is 1, or 2 if the cluster has no quorum. |
+      | critical | The exit code is the same as for degraded. |
+
+      A critical warning means that the member replicates nothing. The status page shows such a warning in red.
 
       The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public below. A private
-      message could identify a client or a security weakness, so the page shows a fixed title, the member and the affected part (such as a farm)
-      instead. A plug-in's warning whose code is not listed here has the severity degraded and is private.
+      message could identify a client or a security weakness, so the status page replaces it with a generic title, the member's
+      name and the affected component (such as a farm). A plug-in's warning whose code is not listed here has the severity degraded and is private.
 
       ## Fields
 
