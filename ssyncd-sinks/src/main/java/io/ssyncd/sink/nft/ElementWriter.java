@@ -129,7 +129,10 @@ final class ElementWriter {
       shorten(some, millisSince(began));
     } else if (tries == TRIES) {
       some.forEach(
-          each -> failed.put(each, "the element changed during every attempt to write it"));
+          each ->
+              failed.put(
+                  each,
+                  "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
       List<Element> rest = due(withoutRefused(some, refusals));
       int half = rest.size() / 2;

@@ -87,7 +87,9 @@ final class MapErasure {
       }
     }
     throw new IOException(
-        "the map could not be emptied: it still has old elements after " + lost + " were deleted");
+        "the nftables map could not be cleared: after "
+            + lost
+            + " deletions, it still has elements from before the clearing began");
   }
 
   private static boolean isNewer(MapShape map, Element each, long thanMs) {

@@ -79,8 +79,8 @@ final class MapWrite {
     if (takenOut > 0) {
       tally.note(
           takenOut
-              + " elements were deleted from the local map outside ssyncd. ssyncd replicates these"
-              + " deletions, so the elements are not restored.");
+              + " elements were deleted from the local map by a user or another program. ssyncd"
+              + " replicates these deletions, so the elements are not restored.");
     }
     if (order.dryRun()) {
       return foresee();
@@ -127,7 +127,7 @@ final class MapWrite {
   private String whyFull() {
     return "the map is limited to "
         + map.size()
-        + " elements, so ssyncd chose those that expire last";
+        + " elements, so ssyncd writes only the elements that expire last";
   }
 
   /** A listing may miss elements that are there: who seems to be taken out is asked for. */

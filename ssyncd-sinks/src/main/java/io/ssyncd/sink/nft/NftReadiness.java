@@ -104,7 +104,10 @@ final class NftReadiness implements ReadinessPoller.Check {
       if (found.isProblem()
           && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(table(name)))) {
         found =
-            Readiness.notReady("this host still uses iptables; " + found.reason()).asDeliberate();
+            Readiness.notReady(
+                    "this host has not yet moved the farm from iptables to nftables: "
+                        + found.reason())
+                .asDeliberate();
       }
       result = result.worse(found);
     }

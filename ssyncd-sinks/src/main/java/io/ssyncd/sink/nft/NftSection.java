@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
 public final class NftSection {
   static final String NO_MAPS =
       "nft.maps must list the maps that hold sticky sessions, for example maps = [\"inet shop"
-          + " clients*\"]; ssyncd does not guess, because a map of sessions looks like a list of"
-          + " bans or rate limits";
+          + " clients*\"]; there is no default, because ssyncd cannot tell maps of sessions from"
+          + " maps of bans or rate limits";
 
   private static final String FAMILIES = "ip, ip6, inet, arp, bridge or netdev";
 
@@ -114,8 +114,8 @@ public final class NftSection {
       if (!RECENT.matcher(tables).matches()) {
         its.wrong(
             "tables",
-            "must contain exactly one *, after 0x, which stands for the hex digits of a backend's"
-                + " firewall mark, as in \"_shop_0x*_sessions\"; \""
+            "must contain 0x* and no other * (the * matches a backend's firewall mark in hex), as"
+                + " in \"_shop_0x*_sessions\"; \""
                 + tables
                 + "\" does not");
         tables = "0x*";

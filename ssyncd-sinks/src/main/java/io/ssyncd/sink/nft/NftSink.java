@@ -257,9 +257,10 @@ public final class NftSink implements SessionSink {
           recent.strangers(map, order.table()),
           "the map accepts only "
               + map.key()
-              + " keys, so the clients of the other address family in "
+              + " keys, so ssyncd skips the clients of the other IP version in the xt_recent tables"
+              + " "
               + recent
-              + " are skipped; add a map for that family to nft.from-recent");
+              + "; add a map for that IP version to nft.from-recent");
     }
   }
 

@@ -103,7 +103,7 @@ final class WantedElements {
     if (taken > 0) {
       tally.note(
           taken
-              + " of this map's clients come from "
+              + " elements of this nftables map were converted from the entries of "
               + clients
               + " (xt_recent tables named in nft.from-recent).");
     }

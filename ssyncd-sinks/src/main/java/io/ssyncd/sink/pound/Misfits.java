@@ -198,7 +198,8 @@ final class Misfits {
         switch (reason) {
           case RENAMED_SERVICE -> "their service has another name in this host's pound.cfg";
           case AMBIGUOUS_SERVICE ->
-              "this host's pound.cfg has several services with their service's name on one port";
+              "their service's name is ambiguous: this host's pound.cfg uses it several times on"
+                  + " one port";
           case ADDRESS_CHANGED -> "their backend has another address in this host's pound.cfg";
           case UNKNOWN_LISTENER -> "this host's pound.cfg lacks a listener that the leader has";
           case UNKNOWN_SERVICE -> "this host's pound.cfg lacks a service that the leader has";

@@ -355,8 +355,9 @@ public final class PoundSink implements SessionSink {
     if (order.routine() && !order.serving() && !telling) {
       throw new FencedException(
           feed
-              + ": the write was skipped, because Pound has sent no session events since an"
-              + " earlier, interrupted write");
+              + ": writing sessions to Pound was skipped: Pound has sent no session events since an"
+              + " earlier, interrupted write, so ssyncd cannot tell yet whether clients are using"
+              + " it");
     }
     return now;
   }
@@ -388,9 +389,9 @@ public final class PoundSink implements SessionSink {
               + count
               + " sessions that are not in the replicated state. "
               + (link.config().adopt() == Adopt.NEWER
-                  ? "They are replicated if this member becomes leader."
+                  ? "They will be added to it if this member becomes leader."
                   : "They are not replicated until their clients send another request (http.adopt ="
-                        + " never)."));
+                      + " never)."));
     }
   }
 
@@ -411,7 +412,7 @@ public final class PoundSink implements SessionSink {
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
-          feed + ": " + all + " of " + all + " sessions were sent, but none verified,";
+          feed + ": " + all + " of " + all + " sessions were sent to Pound, but none was verified";
       throw SessionWriter.calledOff(progress, e);
     }
     goBy(after);

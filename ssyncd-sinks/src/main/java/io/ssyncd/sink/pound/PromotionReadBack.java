@@ -80,7 +80,7 @@ final class PromotionReadBack {
               + written.size()
               + " sessions to Pound when it became leader, but "
               + count
-              + " of them were then missing or on another backend.";
+              + " of them were missing or on another backend when it read them back.";
       log.warn(text);
       missing = new Missing(WarningCatalogue.SINK_PARTIAL.with(text), System.nanoTime());
     }

@@ -36,11 +36,14 @@ record ReadBack(
       missing(wanted, listed != null, tally);
     } else if (there != null && !asNew) {
       tally.mismatched(
-          "Pound has a different version of the session after the write: "
+          "after the write, Pound's copy of the session differs from the replicated one: "
               + WritePlan.where(wanted));
     } else if (listed != null && listed != (there == null ? wanted : there).backend()) {
       tally.mismatched(
-          "poundctl lists the session on backend " + listed + ": " + WritePlan.where(wanted));
+          "poundctl lists the session on the unexpected backend "
+              + listed
+              + ": "
+              + WritePlan.where(wanted));
     } else {
       tally.applied(1);
     }

@@ -103,9 +103,11 @@ public final class ReadinessPoller implements AutoCloseable {
         Objects.requireNonNullElseGet(
             reported,
             () ->
-                Readiness.catchingUp("the first check of " + subject + " is running", 0, interval));
+                Readiness.catchingUp(
+                    "the first readiness check of " + subject + " is running", 0, interval));
     return checkingNanos > timeout.toNanos()
-        ? last.worse(Readiness.notReady("the check of " + subject + " does not finish"))
+        ? last.worse(
+            Readiness.notReady("the readiness check of " + subject + " does not finish in time"))
         : last;
   }
 
@@ -122,7 +124,8 @@ public final class ReadinessPoller implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
-      log.warn("The check of {} could not release its resources: {}", subject, e.toString());
+      log.warn(
+          "The readiness check of {} could not release its resources: {}", subject, e.toString());
     }
   }
 
@@ -133,7 +136,7 @@ public final class ReadinessPoller implements AutoCloseable {
       // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
       if (!failed.equals(reported())) {
-        log.error("The check of {} failed. This member is not ready.", subject, e);
+        log.error("The readiness check of {} failed. This member is not ready.", subject, e);
       }
       return failed;
     }

@@ -23,7 +23,10 @@ final class DryRun {
             address ->
                 tally.planned(
                     "remove",
-                    () -> address + ": ssyncd wrote this entry earlier, and it is now obsolete"));
+                    () ->
+                        address
+                            + ": ssyncd wrote this entry earlier, but it has since expired, been"
+                            + " deleted, or moved to another backend"));
     plan.victims()
         .forEach(
             address ->

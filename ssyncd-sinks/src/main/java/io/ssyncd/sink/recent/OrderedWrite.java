@@ -69,14 +69,14 @@ final class OrderedWrite {
     if (tables.isElsewhere(name)) {
       return new ScopeReport.Tally(scope)
           .note(
-              "No iptables rule names this table. Its "
+              "No iptables rule on this host uses this xt_recent table. Its "
                   + count
                   + " entries are written to an nftables map instead (nft.from-recent).")
           .report();
     }
     String why =
         tables.selects(name)
-            ? "no iptables rule names the table " + name
+            ? "no iptables rule on this host uses the xt_recent table " + name
             : "recent.tables does not include the table " + name;
     warnings.warn(
         WarningCatalogue.TABLE_MISSING.code(),
@@ -203,7 +203,7 @@ final class OrderedWrite {
             plan.full(),
             "the table is limited to "
                 + room
-                + " entries (ip_list_tot); the newest entries were given priority");
+                + " entries (ip_list_tot); ssyncd keeps the newest entries");
   }
 
   private static ScopeReport logged(ScopeReport report, Command command) {

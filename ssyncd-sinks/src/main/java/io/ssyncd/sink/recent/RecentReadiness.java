@@ -117,7 +117,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
       return Readiness.notReady("recent.tables does not include the replicated table " + name)
           .asDeliberate();
     }
-    String reason = "the table " + name + " is missing, because no iptables rule names it";
+    String reason = "the table " + name + " is missing, because no iptables rule uses it";
     // Each backend has its own table, so the rules that remain may still serve the clients.
     return allMissing ? Readiness.unavailable(reason) : Readiness.notReady(reason);
   }

@@ -38,7 +38,8 @@ final class TableNotes {
       if (longer > 0) {
         tally.note(
             longer
-                + " entries have more hits than the kernel stores (ip_pkt_list_tot = "
+                + " replicated entries have more hits than xt_recent stores per entry on this host"
+                + " (ip_pkt_list_tot = "
                 + stamps.getAsInt()
                 + ").");
       }
@@ -81,13 +82,13 @@ final class TableNotes {
     if (plan.takenOut() > 0) {
       tally.note(
           plan.takenOut()
-              + " entries were deleted from the kernel table outside ssyncd. ssyncd replicates"
-              + " these deletions, so the entries are not restored.");
+              + " entries were deleted from the kernel table by a user or another program. ssyncd"
+              + " replicates these deletions, so the entries are not restored.");
     }
     if (in.command() == Command.LEGACY) {
       tally.note(
-          "This xt_recent module has the legacy restore command of the C++ ssyncd. That command"
-              + " restores at most "
+          "This host's xt_recent module is patched with the legacy restore command of the C++"
+              + " ssyncd. That command restores at most "
               + LegacyWriter.MAX_STAMPS
               + " hits per IPv4 entry, and only the address of an IPv6 entry.");
     }
@@ -97,9 +98,9 @@ final class TableNotes {
     tally.note(
         in.policy().hits() == TablePolicy.Hits.REPLAY
             ? "The stock xt_recent module cannot restore ages or TTLs, so every hit is restored"
-                  + " with the current time as its timestamp."
+                + " with the current time as its timestamp."
             : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry is"
-                  + " restored as one hit at the current time.");
+                + " restored as one hit at the current time.");
     if (in.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
       tally.note(
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"

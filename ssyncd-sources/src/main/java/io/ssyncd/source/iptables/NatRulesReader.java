@@ -23,7 +23,10 @@ public final class NatRulesReader implements Closeable {
    */
   public NatRules read() throws IOException {
     if (HostMaps.withoutNetlink().isPresent()) {
-      throw new IOException("native calls are unavailable: " + HostMaps.withoutNetlink().get());
+      throw new IOException(
+          "cannot read the NAT rules, because the native library for kernel calls could not be"
+              + " loaded: "
+              + HostMaps.withoutNetlink().get());
     }
     try {
       return LegacyNatTable.read().or(readNftables());

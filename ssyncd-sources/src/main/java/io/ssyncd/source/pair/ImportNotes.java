@@ -17,13 +17,14 @@ final class ImportNotes {
     ImportReport.Counts recent = report.counts().get(Kind.RECENT);
     if (recent != null && recent.added() > 0) {
       notes.add(
-          "The ages of xt_recent entries assume "
+          "The ages of imported xt_recent entries were computed with "
               + time.jiffiesPerSecond()
-              + " jiffies per second (--hz) and "
+              + " jiffies per second (--hz). "
               + (time.anchored()
-                  ? "may be up to 2 s too low."
-                  : "are too low: no client arrived during the import to reveal the legacy master's"
-                        + " kernel time, so ssyncd treated the newest entry as just seen."));
+                  ? "The entries may appear up to 2 s younger than they are."
+                  : "The entries appear younger than they are: no client arrived during the import,"
+                        + " so ssyncd could not learn the legacy master's current jiffies and used"
+                        + " the newest entry's timestamp instead."));
     }
     time.measured()
         .ifPresent(

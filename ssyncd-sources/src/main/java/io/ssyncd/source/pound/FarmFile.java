@@ -201,8 +201,8 @@ public final class FarmFile {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
-        + ") read it, so the running configuration is unknown and no sessions can be written;"
-        + " restart this Pound";
+        + ") read it, so ssyncd does not know which configuration Pound uses, and no sessions can"
+        + " be written; restart this Pound";
   }
 
   /**

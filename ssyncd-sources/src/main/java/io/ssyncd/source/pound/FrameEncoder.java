@@ -97,7 +97,11 @@ public final class FrameEncoder {
   private static void requireIds(HttpKey key, long backend) {
     if (key.listener() > MAX_ID || key.service() > MAX_ID || backend > MAX_ID) {
       throw new IllegalArgumentException(
-          key + " on backend " + backend + ": Pound does not accept IDs above " + MAX_ID);
+          key
+              + " on backend "
+              + backend
+              + ": Pound does not accept listener, service or backend IDs above "
+              + MAX_ID);
     }
   }
 

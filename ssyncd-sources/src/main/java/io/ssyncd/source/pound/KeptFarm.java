@@ -59,9 +59,9 @@ final class KeptFarm {
       replace(file(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
-          "Farm {}: cannot save a copy of Pound's running configuration. If pound.cfg changes and"
-              + " ssyncd then restarts, ssyncd will not know that configuration until Pound is"
-              + " restarted too: {}",
+          "Farm {}: cannot save a copy of Pound's running configuration. If ssyncd restarts after"
+              + " pound.cfg is edited, it will not know which configuration Pound uses until Pound"
+              + " restarts too: {}",
           farm,
           e.toString());
     }

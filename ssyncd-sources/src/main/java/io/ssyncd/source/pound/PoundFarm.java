@@ -82,7 +82,9 @@ public final class PoundFarm {
     String name = read.config.name();
     if (!name.equals(farm) && !withoutBlanksAndQuotes(name).equals(farm)) {
       String named =
-          name.isEmpty() ? "the file has no Name directive" : "the file's Name is \"" + name + "\"";
+          name.isEmpty()
+              ? "the file has no Name directive"
+              : "the file's Name directive is \"" + name + "\"";
       String why =
           name.indexOf('#') < 0
               ? ""

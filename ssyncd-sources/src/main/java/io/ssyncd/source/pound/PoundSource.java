@@ -157,8 +157,8 @@ public final class PoundSource implements SessionSource {
       reports.replaced();
     }
     log.warn(
-        "Farm {}: Pound was restarted (new pid {}). This member replicates no changes of the farm"
-            + " until it has written the replicated sessions to the new process.",
+        "Farm {}: Pound was restarted (new pid {}). Replication of the farm's changes is paused"
+            + " until this member has restored the sessions to the new process.",
         config.farm(),
         process.pid());
     to.replaced();

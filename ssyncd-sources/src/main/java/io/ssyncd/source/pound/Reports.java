@@ -314,7 +314,8 @@ final class Reports {
     overflows++;
     state = State.OVERFLOWED;
     log.warn(
-        "Farm {}: the ingest queue is full. A full resync will follow when the queue drains.",
+        "Farm {}: the queue of session changes waiting for the Raft log is full. A full resync will"
+            + " follow when the queue drains.",
         config.farm());
     return false;
   }

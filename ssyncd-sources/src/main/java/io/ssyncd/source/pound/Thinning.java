@@ -24,7 +24,9 @@ public record Thinning(Duration least, int fraction, Duration unknownTtl) {
 
   public Thinning {
     if (least.isNegative() || unknownTtl.isNegative()) {
-      throw new IllegalArgumentException("a thinning interval must not be negative");
+      throw new IllegalArgumentException(
+          "thinning intervals (the minimum time between replicated refreshes of a session) must not"
+              + " be negative");
     }
     if (fraction < 2) {
       throw new IllegalArgumentException("thinning.fraction must be at least 2, not " + fraction);

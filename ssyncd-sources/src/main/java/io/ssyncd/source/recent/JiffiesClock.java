@@ -135,7 +135,7 @@ public final class JiffiesClock {
         "cannot read the kernel's jiffies counter, so the ages of xt_recent entries are unknown;"
             + " tried "
             + String.join("; ", failures)
-            + (readers.size() == 1 ? "; recent.scratch-table is not set" : ""));
+            + (readers.size() == 1 ? "; no fallback is configured (recent.scratch-table)" : ""));
   }
 
   /** An interrupt closes the reader's channel, which says nothing about the kernel's clock. */
@@ -158,7 +158,10 @@ public final class JiffiesClock {
             + " ns";
     if (!text.equals(told)) {
       told = text;
-      log.info("{}, and the clock offset is accurate to {} ns.", text, made.errorNanos);
+      log.info(
+          "{}, and the conversion of jiffies to system time is accurate to {} ns.",
+          text,
+          made.errorNanos);
     }
   }
 

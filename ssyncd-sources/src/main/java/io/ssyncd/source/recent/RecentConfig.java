@@ -37,7 +37,9 @@ public record RecentConfig(
     tables.forEach(Globs::compile);
     if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
-          "the interval must be between 10 ms and 1 min, not " + interval.toMillis() + " ms");
+          "the interval between scans of the xt_recent tables must be between 10 ms and 1 min, not "
+              + interval.toMillis()
+              + " ms");
     }
   }
 

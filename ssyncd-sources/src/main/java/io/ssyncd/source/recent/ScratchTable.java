@@ -44,7 +44,9 @@ final class ScratchTable implements JiffiesReader {
     Long jiffies = lastSeen.jiffies;
     if (jiffies == null) {
       throw new IOException(
-          "the scratch table " + table + " does not contain the test entry that was just written");
+          "cannot read the jiffies counter: the xt_recent table "
+              + table
+              + " (recent.scratch-table) lacks the test entry that ssyncd just wrote");
     }
     return new Reading(after, jiffies);
   }

@@ -161,7 +161,7 @@ final class TablePresence {
                     name,
                     "The xt_recent table "
                         + name
-                        + " does not exist, because no iptables rule names it. Its "
+                        + " does not exist, because no iptables rule uses it. Its "
                         + count
                         + " entries stay in the replicated state.");
               }
