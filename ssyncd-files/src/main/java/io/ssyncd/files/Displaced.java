@@ -25,16 +25,16 @@ public record Displaced(
   public enum Cause {
     CONFLICT("version %d changed the same path"),
     ROLLED_BACK("the file set was rolled back to version %d"),
-    FIRST_VERSION("the file existed before this member received its first version (%d)"),
+    FIRST_VERSION("the file existed before this member first received the file set (version %d)"),
     EMPTIED("most files were missing, so the directory was refilled with version %d"),
     REPLACED("the command files restore or files write --from replaced it with version %d"),
     LAST_KNOWN("the command files restore --last-known replaced it with version %d"),
-    CHECK_FAILED("the local edits did not pass the check together with version %d"),
+    CHECK_FAILED("the local edits did not pass the check command together with version %d"),
     RELOAD_FAILED("the service could not reload version %d together with the local edits"),
     INTERRUPTED("ssyncd found the edit while resuming the interrupted installation of version %d"),
     EDITED_HERE(
-        "another member published that change as version %d while this member had a conflicting"
-            + " edit"),
+        "another member published the change as version %d while this member had a conflicting edit"
+            + " of the same path"),
     BEING_WRITTEN("a program was still writing the file when version %d replaced it");
 
     private final String format;

@@ -57,7 +57,8 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
             subject ->
                 subjects.put(
                     subject,
-                    Readiness.unavailable("the member cannot make its replica of this data live")));
+                    Readiness.unavailable(
+                        "the member could not serve this data after a failover")));
     return subjects;
   }
 

@@ -118,7 +118,7 @@ public record Readiness(
         ? reason + " (" + records + ")"
         : String.format(
             Locale.ROOT,
-            "%s, %s to write in about %.1f s",
+            "%s (%s to write, which takes about %.1f s)",
             reason,
             records,
             Math.max(0.1, estimate.toMillis() / 1e3));

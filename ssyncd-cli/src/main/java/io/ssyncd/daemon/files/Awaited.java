@@ -76,7 +76,7 @@ final class Awaited {
             .toList();
     String what =
         switch (status.coming().state()) {
-          case STAGED -> "members are fetching and checking the new version";
+          case STAGED -> "members are fetching and checking the new version of the file set";
           case LIVE -> "members are reloading their services one at a time";
           default -> "the change is complete";
         };

@@ -27,7 +27,11 @@ final class DismissVerb implements Verb {
     String set = request.path("set").asText();
     List<Dismissal> results;
     try {
-      results = Awaited.end(sets.dismiss(set), () -> "waiting for the members", reply);
+      results =
+          Awaited.end(
+              sets.dismiss(set),
+              () -> "waiting for the members to dismiss their conflict copies",
+              reply);
     } catch (RefusedException | IllegalArgumentException e) {
       reply.error(Exit.REFUSED, String.valueOf(e.getMessage()));
       return;

@@ -110,7 +110,7 @@ final class PublishVerbs {
         SetVersion written =
             Awaited.end(
                 sets.restoreLastKnown(name),
-                () -> "restoring the newest version that this member has stored",
+                () -> "restoring the newest version of the file set that this member has stored",
                 reply);
         reply.result(
             Exit.OK, SetsJson.version(written).put("set", name).put("result", "last-known"));

@@ -65,7 +65,7 @@ final class Sandbox {
       missing.add(set.path() + " is read-only for the daemon");
     }
     if (!set.check().isEmpty() && ((capabilities >>> CAP_SYS_ADMIN) & 1) == 0) {
-      missing.add("the check command needs CAP_SYS_ADMIN");
+      missing.add("the file set's check command needs CAP_SYS_ADMIN");
     }
     return missing.isEmpty()
         ? Optional.empty()
@@ -73,8 +73,8 @@ final class Sandbox {
             WarningCatalogue.FILES_SANDBOX.with(
                 "file set "
                     + set.name()
-                    + ": no version can go live on this member, because the systemd unit is too"
-                    + " restrictive: "
+                    + ": no version can be installed on this member, because the systemd unit is"
+                    + " too restrictive: "
                     + String.join("; ", missing),
                 WarningField.SUBJECT.is(Subjects.ofFileSet(set.name()))));
   }

@@ -43,7 +43,9 @@ final class StatusVerb implements Verb {
           wanted.set(
               i,
               Awaited.end(
-                  sets.verify(each), () -> "all members are reading the files of " + each, reply));
+                  sets.verify(each),
+                  () -> "all members are verifying the files of " + each,
+                  reply));
         }
       } catch (RefusedException e) {
         reply.error(Exit.REFUSED, String.valueOf(e.getMessage()));

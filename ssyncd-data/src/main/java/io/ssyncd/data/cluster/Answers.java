@@ -49,7 +49,10 @@ final class Answers implements StreamServer.Answers {
       case RemoteSet.SEND ->
           Optional.ofNullable(offers.get(asker))
               .orElseThrow(
-                  () -> new IOException("a transfer was requested before a generation was offered"))
+                  () ->
+                      new IOException(
+                          "a transfer was requested before the sender had offered a dataset"
+                              + " snapshot"))
               .send(new Offer.Request(in.readUTF(), in.readUTF(), in.readUTF()), to);
       default ->
           throw DataException.refused(

@@ -128,7 +128,7 @@ final class Codec {
       generations.add(generation(in));
     }
     if (generations.isEmpty()) {
-      throw new IOException("the dataset state is corrupt: it lists no generation");
+      throw new IOException("the dataset state is corrupt: it lists no generation (snapshot)");
     }
     SortedMap<String, Catalogue.Copy> copies = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {

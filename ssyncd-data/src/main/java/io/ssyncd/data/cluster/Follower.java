@@ -79,7 +79,7 @@ final class Follower {
       cluster.catchUp();
     }
     if (holds == null) {
-      throw new IOException(catalogue.live() + " has no complete generation to send");
+      throw new IOException(catalogue.live() + " has no complete snapshot of the dataset to send");
     }
     Catalogue now = cluster.started(local.name);
     if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line

@@ -179,8 +179,8 @@ final class HostSets {
           throw DataException.refused(
               "The handover was cancelled, because dataset "
                   + set
-                  + " has a new mount or subvolume that is not replicated. See data-nested in"
-                  + " the leader's status.");
+                  + " has a new mount or subvolume that is not replicated. See the warning"
+                  + " data-nested in ssyncdctl status on the leader.");
         }
         cluster.catchUp();
       } catch (IOException e) {
@@ -189,9 +189,7 @@ final class HostSets {
         }
         // A leader whose disk fails is one to leave.
         log.warn(
-            "Dataset {}: could not create a generation before the handover: {}",
-            set,
-            e.getMessage());
+            "Dataset {}: could not take a snapshot before the handover: {}", set, e.getMessage());
       }
       Generation last = cluster.started(set).newest();
       if (!Waits.until(
@@ -239,13 +237,13 @@ final class HostSets {
                 HAND_OVER)
             || !asked.getAsBoolean()) {
           log.warn(
-              "No new leader pulled the final generation of the datasets before shutdown. The"
+              "No new leader pulled the final snapshots of the datasets before shutdown. The"
                   + " latest writes may exist only on this member.");
         }
       }
     } catch (InterruptedIOException e) {
       log.warn(
-          "Stopped waiting for the next leader to pull the final generation of the datasets.", e);
+          "Stopped waiting for the next leader to pull the final snapshots of the datasets.", e);
     }
     synchronized (this) {
       ticks.shutdownNow();

@@ -204,9 +204,9 @@ final class LocalSet {
     throw new DataException(
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
-            + " MB of free space is less than data.min-free. Old generations are deleted, and"
-            + " replication is paused. If you delete files to make space, snapshots still hold"
-            + " their data until you run ssyncdctl data snapshot and ssyncdctl data pull");
+            + " MB of free space is less than data.min-free. Old snapshots are being deleted, and"
+            + " replication is paused. Deleting files frees no space until you replace the"
+            + " snapshots that hold them: run ssyncdctl data snapshot and ssyncdctl data pull");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

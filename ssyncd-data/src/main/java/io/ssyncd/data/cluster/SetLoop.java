@@ -139,7 +139,8 @@ final class SetLoop {
       return Readiness.unavailable("this member has no complete replica");
     }
     if (unfit) {
-      return Readiness.unavailable("the dataset failed to go live on this member");
+      return Readiness.unavailable(
+          "the dataset failed to go live (become the writable copy) on this member");
     }
     if (liveIn == 0 && last != null && DataException.reasonOf(last) == Reason.BUSY) {
       return Readiness.unavailable(
@@ -148,7 +149,7 @@ final class SetLoop {
     if (!catalogue.live().equals(cluster.self)) {
       if (!facts.obstacles().isEmpty() || (last != null && follower.isLivePathBlocked())) {
         return Readiness.unavailable(
-            "the dataset would fail to go live on this member (data-failed)");
+            "the dataset would fail to go live on this member after a failover (data-failed)");
       }
       if (incomplete) {
         copy =
@@ -243,8 +244,8 @@ final class SetLoop {
           throw new IOException(
               "generation "
                   + newest.name()
-                  + " is not available yet, because the leader has not made the dataset live or"
-                  + " created a generation. Try again later");
+                  + " is not available yet, because the leader has not made the dataset writable or"
+                  + " taken a snapshot of it. Try again later");
         });
   }
 
@@ -435,8 +436,8 @@ final class SetLoop {
       liveIn = 0;
       unfit = local.disk.liveId() == null;
       throw DataException.refused(
-          "the live dataset was deleted or replaced. To replicate the data that is now at the live"
-              + " path, run ssyncdctl data start "
+          "the live dataset was deleted or replaced. To replicate the data that is now in its"
+              + " place, run ssyncdctl data start "
               + name
               + " --force");
     }

@@ -128,7 +128,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
           WarningCatalogue.DATA_NOT_LIVE.with(
               "dataset "
                   + set
-                  + " is not live on the leader. It was last live on "
+                  + " is not live (writable) on the leader. It was last live on "
                   + catalogue.live()));
     }
     copies(set, catalogue).forEach(copy -> all.addAll(ofCopy(set, catalogue, copy)));
@@ -165,7 +165,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
                   + set
                   + ": "
                   + copy.member()
-                  + " may need a full copy "
+                  + " is unreachable and may need a full copy "
                   + (left.isNegative()
                       ? "when it returns"
                       : "unless it returns within " + left.toMinutes() + " min"),

@@ -63,8 +63,8 @@ final class BtrfsAside {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
       log.debug(
-          "The files at the live path cannot be moved into another btrfs subvolume, so their"
-              + " preserved copy is placed next to the live path.",
+          "The files at the dataset's path cannot be moved into another btrfs subvolume, so their"
+              + " preserved copy is placed next to that path.",
           e);
       // The link comes first, so that a crash cannot leave the data unreported.
       Files.createSymbolicLink(entry, besideLive(entry));

@@ -42,8 +42,8 @@ final class DeletionProof {
         !from.isEmpty()
             && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
     return new DeletionProof(name.snapshot(), List.of())
-        .unless(name.epoch() == 0, "it is a snapshot that ssyncd never published as a generation")
-        .unless(!succeeded, "no later generation is on this disk")
+        .unless(name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
+        .unless(!succeeded, "no later snapshot of the dataset is on this disk")
         .unless(ambiguous, "another snapshot has the same id");
   }
 
@@ -64,7 +64,8 @@ final class DeletionProof {
 
   /** A ZFS bookmark records a point in time and holds no data. */
   static DeletionProof bookmark(String name) {
-    return new DeletionProof(name, List.of()).unless(!name.contains("#"), "it is not a bookmark");
+    return new DeletionProof(name, List.of())
+        .unless(!name.contains("#"), "it is not a ZFS bookmark");
   }
 
   /** Adds a reason to keep the data if the condition is true. */

@@ -88,7 +88,7 @@ final class ZfsDeletion {
   List<String> changes(ZfsPart part) throws IOException {
     List<Mark> ours = part.ours();
     if (ours.isEmpty()) {
-      return List.of(part.name() + " is not part of any generation");
+      return List.of(part.name() + " is not part of any replicated snapshot");
     }
     if (part.isMounted()) {
       return List.of(part.name() + " is mounted");
@@ -130,7 +130,7 @@ final class ZfsDeletion {
       if (name == null || name.epoch() == 0) {
         doubts.add(each.name() + " is not a generation");
       } else if (!copy.isEmpty() && copy.get(0).snapshot(name).isPresent()) {
-        doubts.add(each.name() + " belongs to a complete generation");
+        doubts.add(each.name() + " belongs to a completely transferred snapshot of the dataset");
       }
     }
     return doubts;

@@ -313,7 +313,7 @@ final class ZfsDriver implements DataDriver {
       if (!part.value("type").equals("filesystem") || part.value("mountpoint").equals("legacy")) {
         throw DataException.refused(
             part.name()
-                + " is a volume or has mountpoint=legacy, which ssyncd cannot make live on another"
+                + " is a volume or has mountpoint=legacy, which ssyncd cannot mount on another"
                 + " member");
       }
     }

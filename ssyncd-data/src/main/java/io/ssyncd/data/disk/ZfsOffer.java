@@ -70,7 +70,8 @@ final class ZfsOffer implements Offer {
             .orElseThrow(
                 () ->
                     DataException.refused(
-                        "the requested child dataset is not part of the offered generation"));
+                        "the requested child dataset is not part of the snapshot that the sender"
+                            + " offered"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
       send.add("-L"); // a copy whose large records were split could not send differences back
@@ -115,7 +116,7 @@ final class ZfsOffer implements Offer {
         .filter(each -> each.generation().orElseThrow().number() <= name.number())
         .noneMatch(each -> targets.equals(List.of(each.guid())))) {
       throw DataException.refused(
-          "the ZFS resume token does not belong to a generation of this dataset");
+          "the ZFS resume token does not belong to a snapshot that ssyncd took of this dataset");
     }
     return List.of("send", "-t", token);
   }

@@ -108,7 +108,7 @@ final class ZfsPruning {
         superseded(last)
             .unless(
                 generations(parts).stream().anyMatch(each -> each.epoch() == 0),
-                "it has a snapshot that ssyncd never published as a generation");
+                "it has a snapshot that ssyncd never registered for replication");
     for (ZfsPart part : parts) {
       proof = proof.unless(new ZfsDeletion(pool).changes(part));
     }

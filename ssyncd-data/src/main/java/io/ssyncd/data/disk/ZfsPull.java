@@ -207,7 +207,8 @@ final class ZfsPull {
       throw DataException.refused(
           "ssyncd does not pull another full copy while the preserved copies "
               + String.join(" and ", replaced)
-              + " exist. Remove them with ssyncdctl data drop");
+              + " exist, because repeated full copies could fill the pool. Remove them with"
+              + " ssyncdctl data drop");
     }
   }
 

@@ -87,7 +87,7 @@ final class Agreement {
             .toList();
     return unknown.isEmpty()
         ? ""
-        : "this member cannot confirm that the 'only' setting is the same on "
+        : "this member cannot confirm that the file set's 'only' setting is the same on "
             + String.join(", ", unknown)
             + ", so publishing could delete files that this member's patterns do not select. Start"
             + " ssyncd with the same patterns on every member";

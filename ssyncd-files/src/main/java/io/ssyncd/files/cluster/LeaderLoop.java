@@ -162,7 +162,8 @@ final class LeaderLoop {
     proposing.remove(name);
     if (error != null) {
       log.warn(
-          "File set {}: the leader could not confirm that a version's new state was committed: {}",
+          "File set {}: the leader could not confirm that a step of a version's rollout was"
+              + " committed: {}",
           name,
           Shared.reason(error));
     }

@@ -87,12 +87,12 @@ abstract class OperatorSets implements FileSets {
     if (!equal && text.isEmpty()) {
       text =
           holds
-              ? "the service has not reloaded the live version yet"
+              ? "the service has not reloaded the file set's current version yet"
               : its.live() == current && current != 0
                   ? "the files have unpublished edits"
                   : current == 0
                       ? "no version has been published yet"
-                      : "the live version has not been applied yet";
+                      : "the file set's current version has not been applied yet";
     }
     return new SetStatus.MemberTree(
         member.name(), member.reachable(), its.live(), its.digest(), equal, its.readMs(), text);

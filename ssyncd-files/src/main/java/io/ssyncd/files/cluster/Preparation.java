@@ -79,7 +79,8 @@ final class Preparation {
           && proposals.isWithdrawn(shared.table().of(name), version)) {
         throw new RefusedException(
             RefusedException.Reason.CONFLICT,
-            "the command files restore --last-known cancelled this version");
+            "the command files restore --last-known cancelled this version before it was"
+                + " installed");
       }
       stage(number, shared.contents().adding(() -> fetch(version, keepOutgoing)));
       accepted = number;

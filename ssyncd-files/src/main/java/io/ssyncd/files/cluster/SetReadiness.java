@@ -90,7 +90,7 @@ final class SetReadiness {
       return Readiness.notReady("the service failed to reload version " + current);
     }
     if (local.edits().reason() == RefusedException.Reason.SHRUNK) {
-      return Readiness.notReady("more than half of the files were deleted");
+      return Readiness.notReady("more than half of the files were deleted on this member");
     }
     return state.whole() || state.digest() == null
         ? Readiness.READY

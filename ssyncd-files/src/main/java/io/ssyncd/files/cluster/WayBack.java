@@ -55,14 +55,15 @@ final class WayBack {
       }
       if (!contents.isWhole(live)) {
         log.debug(
-            "File set {}: rebuilding the stored copy of the live version from the live files.",
+            "File set {}: rebuilding the rollback copy of the installed version from the files in"
+                + " the directory.",
             name);
         Hash unused = contents.keep(name, "held", tree::keepLive);
       }
     } catch (IOException | RefusedException e) {
       againNanos = System.nanoTime() + pause.toNanos();
       log.warn(
-          "File set {}: cannot store a copy of the live version, so a rollback may fail: {}",
+          "File set {}: cannot store a copy of the installed version, so a rollback may fail: {}",
           name,
           Shared.reason(e));
     }

@@ -40,8 +40,8 @@ final class Collector {
           lacks
               + " of "
               + had.size()
-              + " files are missing. Restore them with files restore --last-known, or delete"
-              + " them on all members with files write --force");
+              + " files are missing. Restore them with ssyncdctl files restore --last-known, or"
+              + " delete them on all members with ssyncdctl files write --force");
     }
   }
 

@@ -49,7 +49,7 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
       return Optional.of(new Mark(version, abandoned, manifest));
     } catch (IOException e) {
       log.warn(
-          "The file set's version marker {} is damaged ({}). This member will install the live"
+          "The file set's version marker {} is damaged ({}). This member will install the current"
               + " version again.",
           file,
           e.toString());

@@ -179,7 +179,10 @@ final class TreeReader {
       case Stat.LINK -> readLink(file, path, stat, found);
       case Stat.SOCKET, Stat.PIPE -> found.left.add(path);
       default ->
-          throw unsafe(path, "is a device file, which cannot be replicated. Add it to exclude");
+          throw unsafe(
+              path,
+              "is a device file, which cannot be replicated. Add it to exclude in the file set's"
+                  + " configuration");
     }
   }
 
@@ -205,13 +208,18 @@ final class TreeReader {
       throws IOException {
     if (found.mounted.contains(path)) {
       found.obstruct(
-          unsafe(path, "is a mount point, which cannot be replicated. Add it to exclude"));
+          unsafe(
+              path,
+              "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
+                  + " configuration"));
       return;
     }
     if (stat.needsStickyBit()) {
       found.objectToStickyBit(
           unsafe(
-              path, "has the sticky bit, which is not replicated. Add the directory to exclude"));
+              path,
+              "has the sticky bit, which is not replicated. Add the directory to exclude in the"
+                  + " file set's configuration"));
     }
     TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
     boolean hasAcl = Acls.has(file);

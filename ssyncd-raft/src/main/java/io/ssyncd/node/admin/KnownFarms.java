@@ -80,8 +80,8 @@ public final class KnownFarms {
     return new UnknownFarmException(
         "Farm "
             + farm.name()
-            + " is unknown: it is not configured on this host, was never started, and has no"
-            + " sessions. Known farms: "
+            + " is unknown: it is not configured on this host, its replication was never started,"
+            + " and it has no sessions. Known farms: "
             + (names.isEmpty() ? "none" : names));
   }
 }

@@ -182,7 +182,7 @@ public final class OperatorWrites {
       draft.error(
           scope != null
               ? "replication of " + scope + " is not started on this member"
-              : "none of the requested record kinds is started on this member");
+              : "replication is not started on this member for any of the requested record kinds");
     }
     return targets;
   }
@@ -197,7 +197,10 @@ public final class OperatorWrites {
       proposer.catchUp();
       return true;
     } catch (LogUnavailableException e) {
-      draft.error(e.getMessage() + " Use --last-known to write from the local replica.");
+      draft.error(
+          e.getMessage()
+              + " Use --last-known to write the local replica's records to Pound or the kernel"
+              + " anyway.");
       return false;
     }
   }

@@ -110,8 +110,9 @@ final class WriteDraft {
   void refusedWhileIngesting(Feed feed) {
     errors.add(
         feed
-            + ": the write was refused, because this leader is ingesting from that Pound, and"
-            + " sessions created during a write would be lost (use --force to write anyway)");
+            + ": the write was refused, because this leader is replicating new sessions from the"
+            + " farm's Pound, and sessions created during a write would be lost (use --force to"
+            + " write anyway)");
     errorsByKind.merge(feed.kind(), 1, Integer::sum);
     refusedWhileIngesting = true;
   }
@@ -128,7 +129,7 @@ final class WriteDraft {
               + table.epoch()
               + ") began during this write, which used the state of epoch "
               + epoch
-              + ". Repeat the write to include later changes.");
+              + ". Repeat ssyncdctl write to include later changes.");
     }
     if (!wrote) {
       boolean refused = refusedWhileIngesting && !failed;

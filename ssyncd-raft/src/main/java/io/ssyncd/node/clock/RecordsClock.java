@@ -143,8 +143,8 @@ public final class RecordsClock {
       wasSet = true;
       log.warn(
           "The clock of leader {} jumped by {} ms. Until another member becomes leader, this host"
-              + " does not adjust the timestamps of xt_recent and nftables records for that clock's"
-              + " offset.",
+              + " does not adjust the timestamps of xt_recent and nftables records for the offset"
+              + " between the leader's clock and its own.",
           collector,
           now - aheadOfSteadyMs);
     }

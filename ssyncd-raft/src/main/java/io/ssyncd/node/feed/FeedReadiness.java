@@ -95,7 +95,11 @@ public final class FeedReadiness {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : deliberate(Impact.STATE_LOST, "promotion.write excludes this record kind", records);
+              : deliberate(
+                  Impact.STATE_LOST,
+                  "promotion.write excludes this record kind, so a failover would not restore its"
+                      + " records",
+                  records);
       return omitted.worse(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
     }
     if (verdict.isEmpty()) {
@@ -179,7 +183,7 @@ public final class FeedReadiness {
   private Readiness lastWrite() {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
-      String reason = "the last write failed and will be retried";
+      String reason = "the last write to Pound or the kernel failed and will be retried";
       // If the cause is gone, a planned handover should wait for the retry and not be refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)

@@ -225,7 +225,7 @@ public final class SinkHealth {
         ? null
         : WarningCatalogue.SINK_PARTIAL.with(
             feed
-                + ": The last write was incomplete. "
+                + ": The last write to Pound or the kernel was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()
                 + " records were refused, and "
                 + reports.stream().mapToLong(ScopeReport::mismatched).sum()

@@ -45,7 +45,10 @@ public final class StandbyProxyMarker {
 
   private void write() {
     try {
-      OwnFiles.write(file, "A proxy that does not run on this standby is a fault.\n");
+      OwnFiles.write(
+          file,
+          "This file records that Pound normally runs while this host is a standby, so ssyncd"
+              + " treats a stopped Pound as a fault.\n");
     } catch (IOException e) {
       log.warn(
           "Cannot write {}. After this daemon restarts, the other members may not warn if Pound"

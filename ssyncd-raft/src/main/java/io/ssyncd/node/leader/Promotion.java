@@ -245,7 +245,8 @@ public final class Promotion {
   void broken(LeaderTerm which, String why) {
     if (which == leaderTerm) {
       log.warn(
-          "This leader's epoch {} ended unexpectedly, so the promotion starts again: {}.",
+          "This leader's epoch {} ended unexpectedly, so it repeats the steps of a newly elected"
+              + " leader. Cause: {}.",
           which.epoch(),
           why);
       superseded(why);
@@ -263,7 +264,7 @@ public final class Promotion {
     feeds = null;
     services = null;
     drained = false;
-    to(NodeState.DRAINING, "This member stops ingesting changes, because " + why + ".");
+    to(NodeState.DRAINING, "This member stops replicating its local changes, because " + why + ".");
     CompletableFuture<Void> stopped =
         sinks == null ? CompletableFuture.completedFuture(null) : sinks.end();
     var unused =

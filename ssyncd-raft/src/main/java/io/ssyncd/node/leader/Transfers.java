@@ -234,7 +234,7 @@ public final class Transfers {
     warnOfDeaf(leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !handingOn && now - notBefore >= 0) {
       log.warn(
-          "This leader is not ready ({}). {} is better prepared to serve clients.",
+          "This leader is not ready to serve clients ({}). {} is better prepared.",
           readiness.describe(),
           successor);
       handOn(successor, policy.handoverStarted(), askPause.next());
@@ -253,7 +253,7 @@ public final class Transfers {
                 + String.join(", ", farms)
                 + " sends no session events, so its sessions are not replicated. "
                 + (successor == null
-                    ? "No other member is better prepared."
+                    ? "No other member is better prepared to lead."
                     : successor + " will take over."));
     if (!found.equals(deafWarning)) {
       log.warn("{}", found.text());

@@ -83,7 +83,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
           } else if (name.startsWith(OTHER_PREFIX)) {
             subjects.put(
                 name.substring(OTHER_PREFIX.length()),
-                Readiness.unavailable("the member cannot make its replica of this data live"));
+                Readiness.unavailable("the member could not serve this data after a failover"));
           } else {
             subjects.put(FARM_PREFIX + name, ofFarm(problem));
           }

@@ -155,8 +155,7 @@ final class FeedQueue implements Standby.Queue {
     return List.of(
         Figure.counter(
             "sessions_forwarded",
-            "Sessions created on this member while it was not ingesting, and then accepted by the"
-                + " leader.",
+            "Sessions that this member forwarded to the leader, and that the leader accepted.",
             forwarded.get()),
         Figure.counter(
             "sessions_without_vip",

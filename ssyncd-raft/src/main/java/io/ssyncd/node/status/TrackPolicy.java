@@ -92,7 +92,7 @@ public final class TrackPolicy {
             TrackFile.NOT_READY, "there has been no quorum for longer than promotion.deadline")
         : notReady(
             alone
-                ? "there is no quorum, and no records were restored"
+                ? "there is no quorum, and no records were restored from the local replica"
                 : "another member is the leader");
   }
 
@@ -174,7 +174,8 @@ public final class TrackPolicy {
     if (late) {
       return new Told(
           TrackFile.DEGRADED,
-          "promotion.deadline has passed, and records are still being restored");
+          "promotion.deadline has passed, and records are still being restored to Pound or the"
+              + " kernel");
     }
     if (view.verified()) {
       return notReady("a member that served clients without a quorum is about to become leader");
@@ -182,7 +183,7 @@ public final class TrackPolicy {
     return notReady(
         view.state() == NodeState.DRAINING
             ? "this member is no longer the leader"
-            : "records are being restored");
+            : "records are being restored to Pound or the kernel");
   }
 
   private Told notReady(String why) {

@@ -276,7 +276,8 @@ public final class TrackUpdater {
       return null;
     }
     if (members.anyServedAlone()) {
-      return "the member that receives the traffic must become leader first";
+      return "the member that receives the traffic must become leader first to replicate its"
+                 + " sessions";
     }
     List<String> silent = members.neverHeard();
     if (!silent.isEmpty()) {

@@ -13,7 +13,7 @@ final class Refusal {
   static final String FAULT =
       "keepalived is in FAULT because an interface, process or script that it tracks has failed";
   static final String LOWEST_PRIORITY =
-      "keepalived has dropped to priority 1 because a check has failed";
+      "keepalived has dropped to priority 1 because a check that it tracks has failed";
 
   /** Longer than a reload of keepalived, or the restart of its VRRP child. */
   static final Duration HOST_PATIENCE = Duration.ofSeconds(1);
