@@ -179,7 +179,8 @@ public final class BatchBuilder {
     int length = EntryCodec.PURGE_HEADER + EntryCodec.formBytes(forms.size());
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
-      throw new IllegalArgumentException("a purge step cannot be padded to " + length + " bytes");
+      throw new IllegalArgumentException(
+          "the log entry of a purge cannot be padded to " + length + " bytes");
     }
     return begin(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
         .put((byte) (last ? 1 : 0))

@@ -194,7 +194,8 @@ public final class EntryCodec {
     BatchBuilder builder = new BatchBuilder();
     for (Mutation delete : purge.deletes()) {
       if (!builder.add(delete)) {
-        throw new IllegalArgumentException("the purge step does not fit into one log entry");
+        throw new IllegalArgumentException(
+            "the deletions of one purge step do not fit into one log entry");
       }
     }
     return builder.encodePurge(purge.padding(), purge.last());
@@ -206,7 +207,8 @@ public final class EntryCodec {
       BatchBuilder builder = new BatchBuilder();
       for (Mutation record : part.records()) {
         if (!builder.add(record)) {
-          throw new IllegalArgumentException("the restore part does not fit into one log entry");
+          throw new IllegalArgumentException(
+              "the records of one part of a backup restore do not fit into one log entry");
         }
       }
       return builder.encodePart(restore.request(), part.number());
@@ -239,7 +241,7 @@ public final class EntryCodec {
                 + clear.kind()
                 + " records in "
                 + scope
-                + ", which has another record kind");
+                + ", which holds records of a different kind");
       }
       byte[] name = scope == null ? new byte[0] : utf8(scope.name());
       int length = 16 + 3 + (scope == null ? 0 : 1 + name.length);

@@ -103,9 +103,11 @@ final class EntryDecoder {
   }
 
   private String member() throws MalformedEntryException {
-    String name = interner.name(from.text("name of the ingester"));
+    String name =
+        interner.name(from.text("name of the member that reads session changes into the log"));
     if (name.isEmpty()) {
-      throw from.malformed("the name of the ingesting member is empty");
+      throw from.malformed(
+          "the log entry has an empty name for the member that reads session changes into the log");
     }
     return name;
   }
@@ -118,10 +120,10 @@ final class EntryDecoder {
   }
 
   private Entry purge() throws MalformedEntryException {
-    int last = from.u8("whether it ends the purge");
+    int last = from.u8("flag that marks the last log entry of a purge");
     List<Mutation> deletes = mutations();
     if (last > 1 || !deletes.stream().allMatch(Mutation.Delete.class::isInstance)) {
-      throw from.malformed("a purge step may contain only deletions and padding");
+      throw from.malformed("the log entry of a purge may contain only deletions and padding");
     }
     long padding = from.u32("length of the padding");
     if (padding > from.left()) {
@@ -140,12 +142,13 @@ final class EntryDecoder {
     int what = from.u8("step");
     switch (what) {
       case EntryCodec.RESTORE_BEGIN:
-        return new Entry.RestoreStep.Begin(from.i64("time of the saved table"));
+        return new Entry.RestoreStep.Begin(from.i64("time at which the backup was saved"));
       case EntryCodec.RESTORE_PART:
-        int number = positive("number of the part");
+        int number = positive("part number within the backup restore");
         List<Mutation> records = mutations();
         if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
-          throw from.malformed("a restore part may contain only records");
+          throw from.malformed(
+              "a log entry that restores part of a backup may only insert records");
         }
         return new Entry.RestoreStep.Part(number, records);
       case EntryCodec.RESTORE_END:
@@ -155,7 +158,7 @@ final class EntryDecoder {
       case EntryCodec.RESTORE_ABANDON:
         return new Entry.RestoreStep.Abandon();
       default:
-        throw from.malformed("the restore step code " + what + " is unknown");
+        throw from.malformed("the backup restore step code " + what + " is unknown");
     }
   }
 
@@ -172,7 +175,7 @@ final class EntryDecoder {
     Mutation[] mutations = new Mutation[bounded("mutations", EntryCodec.MAX_MUTATIONS)];
     for (int i = 0; i < scopes.length; i++) {
       Kind kind = kind();
-      scopes[i] = new Scope(kind, interner.name(from.text("name of the scope")));
+      scopes[i] = new Scope(kind, interner.name(from.text("name of the farm, table or map")));
     }
     for (int i = 0; i < mutations.length; i++) {
       mutations[i] = mutation(scopes);
@@ -197,14 +200,14 @@ final class EntryDecoder {
 
   private Mutation mutation(Scope[] scopes) throws MalformedEntryException {
     int what = from.u8("mutation");
-    int position = from.u16("scope of the mutation");
+    int position = from.u16("index of the mutation's farm, table or map");
     if (position >= scopes.length) {
       throw from.malformed(
-          "a mutation refers to scope number "
+          "a mutation refers to farm, table or map number "
               + position
-              + ", but the batch has only "
+              + ", but the batch lists only "
               + scopes.length
-              + " scopes");
+              + " of them");
     }
     Scope scope = scopes[position];
     switch (what) {
@@ -235,9 +238,11 @@ final class EntryDecoder {
   }
 
   private @Nullable Scope scopeIfAny(Kind kind) throws MalformedEntryException {
-    int present = from.u8("whether there is a scope");
+    int present = from.u8("flag that says whether a farm, table or map is named");
     if (present > 1) {
-      throw from.malformed("the scope flag must be 0 or 1, but is " + present);
+      throw from.malformed(
+          "the flag that says whether a farm, table or map is named must be 0 or 1, but is "
+              + present);
     }
     return present == 1 ? new Scope(kind, name("scope")) : null;
   }

@@ -21,7 +21,7 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
       throw new IllegalArgumentException(
           "records of kind "
               + kind.word()
-              + " can only be selected together, as \"*\", not as "
+              + " cannot be selected by table or map name; use \"*\" for all of them instead of "
               + name);
     }
   }

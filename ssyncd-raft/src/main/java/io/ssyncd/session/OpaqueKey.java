@@ -14,7 +14,8 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
   public OpaqueKey {
     if (scope.kind().isReadByAll()) {
       throw new IllegalArgumentException(
-          scope + " has its own key type and cannot use an opaque key");
+          scope
+              + " needs a Pound session key or an xt_recent address as its key, not an OpaqueKey");
     }
     if (key.length() == 0 || key.length() > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(

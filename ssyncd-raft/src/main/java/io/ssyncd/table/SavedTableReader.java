@@ -52,7 +52,7 @@ public final class SavedTableReader {
     long epoch = from.i64("epoch");
     long savedAtMs = from.i64("time");
     long http = from.i64("number of HTTP sessions");
-    long recent = from.i64("number of recent entries");
+    long recent = from.i64("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
     if (version == SavedTable.VERSION_WITH_OTHERS) {
       others(others);
@@ -63,7 +63,7 @@ public final class SavedTableReader {
   }
 
   private void others(Map<Kind, Long> others) throws IOException {
-    int count = from.u8("number of other kinds");
+    int count = from.u8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.u8("kind");
       if (!Kind.isCode(code)) {
@@ -88,13 +88,15 @@ public final class SavedTableReader {
     if (ended) {
       return List.of();
     }
-    int more = from.u8("whether there is a block");
+    int more = from.u8("flag that says whether another block of records follows");
     if (more == 0) {
       end();
       return List.of();
     }
     if (more != 1) {
-      throw from.unusable("the block flag must be 0 or 1, but is " + more);
+      throw from.unusable(
+          "the flag that says whether another block of records follows must be 0 or 1, but is "
+              + more);
     }
     long began = from.offset() - 1;
     try {

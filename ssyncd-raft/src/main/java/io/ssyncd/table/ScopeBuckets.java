@@ -78,7 +78,7 @@ public final class ScopeBuckets {
    */
   public static ScopeBuckets of(Scope scope, List<SessionRecord> records, int count) {
     if (!isCount(count)) {
-      throw new IllegalArgumentException(count + " is not a valid number of buckets");
+      throw new IllegalArgumentException(count + " is not a valid number of hash buckets");
     }
     return new ScopeBuckets(packed(scope, records), count);
   }

@@ -66,7 +66,7 @@ final class SnapshotReader {
     state.appliedIndex = from.i64("applied index");
     state.epoch = from.i64("epoch");
     state.sequence = from.i64("sequence");
-    if (flag("whether there is an ingester")) {
+    if (flag("whether a member is reading session changes into the log")) {
       state.ingester = interner.name(from.name("ingester"));
     }
     feeds("started feeds", state.started);
@@ -170,7 +170,7 @@ final class SnapshotReader {
   }
 
   private void restoring() throws IOException {
-    if (flag("whether there is a restore")) {
+    if (flag("whether a backup is being restored")) {
       UUID request = from.uuid("restore");
       Restoring restoring = new Restoring(request, from.i64("time of a restore"));
       restoring.parts = from.count("parts of a restore");
@@ -194,7 +194,8 @@ final class SnapshotReader {
   private void records(Scope scope, Scopes to) throws IOException {
     int count = from.count("number of records of " + scope);
     if (count == 0) {
-      throw from.unusable(scope + " is listed without records");
+      throw from.unusable(
+          scope + " is listed in the snapshot with zero records, which is not allowed");
     }
     ScopeTable table = to.open(scope);
     for (int i = 0; i < count; i++) {

@@ -89,7 +89,7 @@ final class FirstComer implements Introductions {
                   + who.address().text()
                   + " already belongs to "
                   + known
-                  + ", which received the join request")
+                  + ", the member that it is trying to join")
           : of(Introduced.Code.MEMBER, known, "");
     }
     if (who.cluster().isPresent() || members.size() > 1 || !membership.inside() || isOver()) {

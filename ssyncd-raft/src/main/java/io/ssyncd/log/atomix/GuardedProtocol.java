@@ -111,8 +111,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   private static <T> CompletableFuture<T> barred() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
-            "the Raft request was not sent because this member is not the leader or is not eligible"
-                + " to become leader"));
+            "the Raft request was blocked because its term is outdated, or because the candidate is"
+                + " not a member or may lack committed log entries"));
   }
 
   private Standing standing() {
@@ -234,7 +234,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
                                 ? handler.apply(request)
                                 : refused(
                                     TransferResponse.builder(),
-                                    "the successor has not caught up with the leader's log"))));
+                                    "the member chosen as the next leader has not caught up with"
+                                        + " the leader's log"))));
   }
 
   private CompletableFuture<AppendResponse> kept(AppendRequest request, AppendResponse answer) {

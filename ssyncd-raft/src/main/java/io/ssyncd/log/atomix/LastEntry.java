@@ -25,7 +25,8 @@ record LastEntry(long term, long index) implements Comparable<LastEntry> {
   }
 
   static LastEntry decode(byte[] bytes) {
-    FieldReader from = new FieldReader("the last log position", bytes, 2 * Long.BYTES);
+    FieldReader from =
+        new FieldReader("the term and index of the last log entry", bytes, 2 * Long.BYTES);
     return new LastEntry(from.i64(), from.i64());
   }
 }

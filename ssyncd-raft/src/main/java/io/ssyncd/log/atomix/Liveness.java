@@ -66,8 +66,8 @@ final class Liveness {
   private void stand() {
     if (context.getRole() == RaftServer.Role.FOLLOWER && !leaderIsHeard()) {
       log.warn(
-          "No leader is reachable. This member would normally wait until it has applied the Raft"
-              + " log up to index {}, but is starting an election now.",
+          "No leader is reachable, so this member is starting an election without waiting to apply"
+              + " the Raft log up to index {}.",
           context.getFirstCommitIndex());
       context.transition(RaftServer.Role.CANDIDATE);
     }

@@ -44,7 +44,8 @@ final class LostLogGuard {
       return false;
     }
     log.info(
-        "This member has copied the Raft log up to entry {} and votes normally again.",
+        "This member started with an empty Raft log and has now caught up to entry {}. It takes"
+            + " full part in elections again.",
         own.index());
     file.delete();
     owed = null;

@@ -193,7 +193,7 @@ final class Member {
     if (peer == null || address == null || !peer.isOutboundBlocked()) {
       return failure;
     }
-    return (failure == null ? "no responses arrive" : failure)
+    return (failure == null ? "the other member does not respond" : failure)
         + "; that member can connect to this host, so check whether a firewall on either host"
         + " blocks port "
         + address.port()
@@ -288,7 +288,7 @@ final class Member {
                   + config.self().port()
                   + ", although connections in the opposite direction work. Replication or the next"
                   + " election can fail. Allow that TCP port in the firewalls of this host and of"
-                  + " the sender."));
+                  + " each member named here."));
     }
     return all;
   }

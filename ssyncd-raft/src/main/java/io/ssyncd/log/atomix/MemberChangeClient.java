@@ -198,8 +198,9 @@ final class MemberChangeClient {
                   } else if (System.nanoTime() - until >= 0 || member.peersThread.isShutdown()) {
                     settled.complete(
                         MemberChangeResult.unavailable(
-                            "the membership change is committed but not yet in effect; the leader"
-                                + " will complete it automatically"));
+                            "the membership change is committed, but the leader has not finished"
+                                + " updating the Raft configuration; it will finish"
+                                + " automatically"));
                   } else {
                     var unusedTimer =
                         member.peersThread.schedule(

@@ -130,6 +130,6 @@ final class RaftMessaging implements ClusterCommunicationService {
 
   private static UnsupportedOperationException unused() {
     return new UnsupportedOperationException(
-        "the Raft transport does not support this way of sending messages");
+        "Atomix called a messaging method that ssyncd's Raft transport does not implement");
   }
 }

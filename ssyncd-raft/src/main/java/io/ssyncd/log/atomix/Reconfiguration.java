@@ -177,7 +177,7 @@ final class Reconfiguration {
   private void ended(String what, @Nullable Throwable error) {
     busy = false;
     if (error == null) {
-      log.info("The leader completed a membership step: {}.", what);
+      log.info("The leader completed the membership task \"{}\".", what);
     } else {
       log.info("The leader could not {} and will retry: {}", what, error.toString());
       notBefore = System.nanoTime() + config.electionTimeout().toNanos();

@@ -170,7 +170,9 @@ final class SnapshotCheck {
     int configuration = in.readInt();
     if (configuration < 0 || configuration > in.remaining()) {
       throw new IOException(
-          "the service configuration has an invalid length of " + configuration + " bytes");
+          "the snapshot's Atomix service configuration has an invalid length of "
+              + configuration
+              + " bytes");
     }
     in.skip(configuration);
     names(in);
@@ -196,7 +198,8 @@ final class SnapshotCheck {
     String type = in.readString();
     String name = in.readString();
     if (!TableType.NAME.equals(type) || !TableType.NAME.equals(name)) {
-      throw new IOException("a section has the unknown type " + type + " or name " + name);
+      throw new IOException(
+          "a section of the snapshot has the unknown type " + type + " or name " + name);
     }
   }
 
@@ -205,7 +208,8 @@ final class SnapshotCheck {
     SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
     reader.drain();
     if (in.position() != end) {
-      throw new IOException("a section ends at byte " + in.position() + " instead of byte " + end);
+      throw new IOException(
+          "a section of the snapshot ends at byte " + in.position() + " instead of byte " + end);
     }
   }
 }

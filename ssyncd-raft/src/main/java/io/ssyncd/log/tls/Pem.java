@@ -75,8 +75,8 @@ final class Pem {
               throw new InvalidKeySpecException(
                   "the key type "
                       + block.group(1).strip()
-                      + " PRIVATE KEY is not supported, and ssyncd cannot prompt for a passphrase;"
-                      + " convert the key with `openssl pkcs8 -topk8 -nocrypt`");
+                      + " PRIVATE KEY is not supported; convert the key to unencrypted PKCS#8 with"
+                      + " `openssl pkcs8 -topk8 -nocrypt`");
         };
     try {
       return KeyFactory.getInstance(of.getAlgorithm())

@@ -93,8 +93,8 @@ public final class LogCheck {
               + Rejoin.text(directory));
     }
     log.warn(
-        "{}. This member starts anyway, because such a loss is expected after a power failure with"
-            + " durability = os.",
+        "{}. This member starts anyway, because with cluster.durability = os a power failure can"
+            + " lose the latest log entries.",
         what);
     acks.lower(found.lastIndex());
   }

@@ -38,7 +38,8 @@ final class MetaFile {
     try {
       if (Files.notExists(file)) {
         log.warn(
-            "{} is missing. Recovering the Raft term and vote from this member's second copy.",
+            "{} is missing. Recovering the Raft term and vote from the copy that this member keeps"
+                + " in a separate file.",
             file);
         return;
       }
@@ -49,8 +50,8 @@ final class MetaFile {
       if (problem != null) {
         throw new LogRefusedException(
             String.format(
-                "%s is damaged: %s. This member has a second copy of the Raft term and vote. Run"
-                    + " `mv %s %s.damaged`, then start this daemon again.",
+                "%s is damaged: %s. This member can recover the Raft term and vote from a separate"
+                    + " file. Run `mv %s %s.damaged`, then start this daemon again.",
                 file, problem, file, file));
       }
     } catch (IOException e) {

@@ -69,8 +69,8 @@ public final class SlotFile implements AutoCloseable {
         channel.close();
         throw new LogRefusedException(
             file
-                + " is damaged: both copies of its record are unreadable. This member cannot start"
-                + " without the record of its votes and acknowledgements. "
+                + " is damaged: both copies of its contents are unreadable. This member cannot"
+                + " start without the record of its votes and acknowledgements. "
                 + Rejoin.text(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
@@ -107,7 +107,9 @@ public final class SlotFile implements AutoCloseable {
       // The second slot is empty until the second write.
       if (left != null && left.sequence != 1) {
         log.warn(
-            "One of the two copies of the record in {} is unreadable. Using the other copy.", file);
+            "{} stores Raft votes or acknowledgements in two slots, and one slot is unreadable."
+                + " Using the other slot.",
+            file);
       }
       return left;
     }
@@ -137,7 +139,9 @@ public final class SlotFile implements AutoCloseable {
   private static ByteBuffer encode(long sequence, byte[] record) {
     if (record.length > MAX_BYTES) {
       throw new IllegalArgumentException(
-          "a record of " + record.length + " bytes does not fit into a slot of the file");
+          "a record of "
+              + record.length
+              + " bytes is too large for the file that stores Raft votes or acknowledgements");
     }
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length + Integer.BYTES);
     bytes.putInt(MAGIC).putLong(sequence).putShort((short) record.length).put(record);

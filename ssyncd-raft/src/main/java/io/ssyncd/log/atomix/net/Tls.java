@@ -102,7 +102,9 @@ public final class Tls {
           generation);
     } catch (SSLException e) {
       throw new IllegalStateException(
-          "Java's TLS implementation rejected the validated certificate or key", e);
+          "Java's TLS implementation rejected a certificate or key that had passed ssyncd's own"
+              + " checks",
+          e);
     }
   }
 
