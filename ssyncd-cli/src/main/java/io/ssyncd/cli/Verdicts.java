@@ -43,7 +43,7 @@ public final class Verdicts {
           case "INGESTING" -> ", replicating its changes to the other members";
           case "ELECTED", "CAUGHT_UP" -> ", taking over";
           case "VERIFIED" -> ", not replicating its changes";
-          case "WRITING" -> ", taking over and restoring records";
+          case "WRITING" -> ", taking over and writing replicated records to its Pound or kernel";
           case "DRAINING" -> ", handing over to another member";
           default -> "";
         };
@@ -159,7 +159,7 @@ public final class Verdicts {
         apart.add(
             shown.apply(set.path("name").asText())
                 + (set.path("number").isNull()
-                    ? " has no version yet"
+                    ? " has no published version yet"
                     : " differs on " + names(members)));
       }
     }

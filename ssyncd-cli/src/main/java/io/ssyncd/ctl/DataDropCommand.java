@@ -14,8 +14,8 @@ import picocli.CommandLine.ParentCommand;
     name = "drop",
     description = {
       "Destroys a preserved copy of a dataset on this host.",
-      "The copy may contain data that no other member has. On a terminal, the command asks for"
-          + " confirmation first."
+      "ssyncd preserves a copy when it may contain data that no other member has. On a terminal,"
+          + " the command asks for confirmation first."
     },
     footer = {
       "",
@@ -23,7 +23,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl data drop www.lost-7 --dry-run   list what would be destroyed",
       "  ssyncdctl data drop www.lost-7",
       "",
-      "Exit codes: 0 success; 65 no such preserved copy; 75 temporarily impossible."
+      "Exit codes: 0 success; 65 no such preserved copy; 75 retry later."
     })
 final class DataDropCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
@@ -31,7 +31,7 @@ final class DataDropCommand implements Callable<Integer> {
   @Parameters(
       index = "0",
       paramLabel = "NAME",
-      description = "The preserved copy, as listed by data status.")
+      description = "The name of the preserved dataset copy, as listed by ssyncdctl data status.")
   private String name = "";
 
   @Option(names = "--dry-run", description = "List what would be destroyed, and destroy nothing.")

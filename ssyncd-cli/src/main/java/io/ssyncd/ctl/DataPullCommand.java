@@ -11,13 +11,13 @@ import picocli.CommandLine.ParentCommand;
 /** {@code data pull}. */
 @Command(
     name = "pull",
-    description = "Updates this member's replica and waits until it is current.",
+    description = "Brings this member's replica of a dataset up to date.",
     footer = {
       "",
       "Examples:",
       "  ssyncdctl data pull www",
       "",
-      "Exit codes: 0 the replica is current; 65 refused; 75 temporarily impossible.",
+      "Exit codes: 0 the replica is current; 65 refused; 75 retry later.",
       "The error message gives the reason."
     })
 final class DataPullCommand implements Callable<Integer> {
@@ -32,6 +32,6 @@ final class DataPullCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-pull").put("set", set);
     return tool.print(
         tool.askForSteps(request, "pulling " + set),
-        end -> DataText.reached(end, "this member's replica is at generation"));
+        end -> DataText.reached(end, "this member's replica is now at snapshot generation"));
   }
 }

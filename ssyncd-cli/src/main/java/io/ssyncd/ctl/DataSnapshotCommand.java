@@ -17,8 +17,8 @@ import picocli.CommandLine.ParentCommand;
       "Examples:",
       "  ssyncdctl data snapshot www   run on any balancer",
       "",
-      "Exit codes: 0 snapshot taken, or no changes; 65 refused; 75 temporarily",
-      "impossible. The error message gives the reason."
+      "Exit codes: 0 snapshot taken, or no changes; 65 refused; 75 retry later.",
+      "The error message gives the reason."
     })
 final class DataSnapshotCommand implements Callable<Integer> {
   @ParentCommand private @Nullable DataCommand parent;
@@ -32,6 +32,6 @@ final class DataSnapshotCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-snapshot").put("set", set);
     return tool.print(
         tool.askForSteps(request, "taking a snapshot of " + set),
-        end -> DataText.reached(end, "the newest generation is"));
+        end -> DataText.reached(end, "the newest generation (snapshot) is"));
   }
 }

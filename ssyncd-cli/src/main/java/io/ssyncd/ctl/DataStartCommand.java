@@ -21,9 +21,9 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Examples:",
       "  ssyncdctl data start www           run once, on the host that has the data",
-      "  ssyncdctl data start www --force   start again from this host's data",
+      "  ssyncdctl data start www --force   restart replication from this host's data",
       "",
-      "Exit codes: 0 started; 65 refused; 75 temporarily impossible. The error message",
+      "Exit codes: 0 started; 65 refused; 75 retry later. The error message",
       "gives the reason."
     })
 final class DataStartCommand implements Callable<Integer> {
@@ -35,8 +35,8 @@ final class DataStartCommand implements Callable<Integer> {
   @Option(
       names = "--force",
       description =
-          "Start again from this host's data, even if the dataset is already replicated. The other"
-              + " members keep their old replicas as preserved copies.")
+          "Restart replication from this host's data, even if the dataset is already replicated."
+              + " The other members keep their old replicas as preserved copies.")
   private boolean force;
 
   @Override
@@ -45,6 +45,8 @@ final class DataStartCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-start").put("set", set).put("force", force);
     return tool.print(
         tool.askForSteps(request, "starting " + set),
-        end -> DataText.reached(end, "now live on this member, starting from generation"));
+        end ->
+            DataText.reached(
+                end, "now live on this member; replication starts from snapshot generation"));
   }
 }

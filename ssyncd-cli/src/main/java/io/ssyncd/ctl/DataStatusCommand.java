@@ -11,7 +11,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "status",
     description = {
-      "Shows where a dataset is live and how old each replica is.",
+      "Shows which member serves a dataset, and each replica's age.",
       "Replicas on unreachable members are listed too."
     },
     footer = {
@@ -20,7 +20,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl data status",
       "  ssyncdctl data status www",
       "",
-      "Exit codes: 0 the dataset is live, and all replicas are current and reachable;",
+      "Exit codes: 0 the dataset is served and all replicas are current and reachable;",
       "65 any other state, or no such dataset; 78 no datasets are configured."
     })
 final class DataStatusCommand implements Callable<Integer> {

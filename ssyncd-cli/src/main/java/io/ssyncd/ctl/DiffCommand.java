@@ -19,7 +19,7 @@ import picocli.CommandLine.ParentCommand;
     },
     footer = {
       "",
-      "Secret session keys are hidden. So are the keys of services that are missing",
+      "Secret session keys are hidden, as are all session keys of services missing",
       "from this host's pound.cfg.",
       "",
       "Examples:",

@@ -26,7 +26,7 @@ final class FeedArguments {
       index = "1",
       arity = "0..1",
       paramLabel = "FARM",
-      description = "The farm. Required for http only.")
+      description = "The name of the farm. Only the record kind http requires a farm.")
   private @Nullable String farm;
 
   String kind() {

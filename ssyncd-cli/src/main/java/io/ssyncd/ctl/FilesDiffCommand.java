@@ -14,7 +14,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "diff",
     description = {
-      "Compares this host's files with a version or with another member.",
+      "Compares local files with a published version or another member.",
       "A plus marks lines that only this host has, and a minus marks lines that this host lacks."
           + " Files that only their owner may read are listed without their content."
     },
@@ -38,7 +38,9 @@ final class FilesDiffCommand implements Callable<Integer> {
       index = "1",
       arity = "0..1",
       paramLabel = "MEMBER|VERSION",
-      description = "The member or version to compare with (default: the live version).")
+      description =
+          "The member, or the number of a published version, to compare this host's files with"
+              + " (default: the file set's current version).")
   private Optional<String> of = Optional.empty();
 
   @Option(

@@ -18,18 +18,18 @@ import picocli.CommandLine.Spec;
     name = "restore",
     description = {
       "Rolls a file set back to an earlier version on all members.",
-      "The members check the version and reload their service, as for a new version. On a terminal,"
-          + " the command asks for confirmation first."
+      "Each member validates the restored files and reloads the service that uses them. On a"
+          + " terminal, the command asks for confirmation first."
     },
     footer = {
       "",
       "Examples:",
       "  ssyncdctl files restore haproxy                restore the previous version",
       "  ssyncdctl files restore haproxy 1042           restore version 1042",
-      "  ssyncdctl files restore haproxy --last-known   restore this host only",
+      "  ssyncdctl files restore haproxy --last-known   roll back on this host only",
       "",
-      "Exit codes: 0 the version is live; 65 a member refused the version; 75 there is",
-      "no quorum, or another change came first."
+      "Exit codes: 0 the files are in use; 65 a member refused the files; 75 there is",
+      "no quorum, or another version of the file set was published first."
     })
 final class FilesRestoreCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
@@ -43,8 +43,8 @@ final class FilesRestoreCommand implements Callable<Integer> {
       arity = "0..1",
       paramLabel = "VERSION",
       description =
-          "A version number from ssyncdctl files history (default: the version before the live"
-              + " one).")
+          "A version number from ssyncdctl files history (default: the version before the file"
+              + " set's current one).")
   private Optional<Long> version = Optional.empty();
 
   @Option(

@@ -14,7 +14,7 @@ import picocli.CommandLine.ParentCommand;
 /** {@code files status}. */
 @Command(
     name = "status",
-    description = "Shows whether every member has the live version of a file set.",
+    description = "Shows whether every member has a file set's current version.",
     footer = {
       "",
       "Examples:",

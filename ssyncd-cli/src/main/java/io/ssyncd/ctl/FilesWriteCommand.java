@@ -16,10 +16,11 @@ import picocli.CommandLine.ParentCommand;
     name = "write",
     description = {
       "Publishes this host's files to all reachable members.",
-      "Every member checks the files first, then the members reload their service one at a time. If"
-          + " one member fails, all roll back. Use this command for the first version of a file"
-          + " set. Later edits are published automatically, unless the file set has the setting"
-          + " collect = by-hand. Publishing continues if you interrupt the command."
+      "Every member validates the files first. Then the members reload the service that uses the"
+          + " files, one member at a time. If one member fails, all roll back. Use this command for"
+          + " the first version of a file set. Later edits are published automatically, unless the"
+          + " file set has the setting collect = by-hand. Publishing continues if you interrupt the"
+          + " command."
     },
     footer = {
       "",
@@ -28,9 +29,9 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl files write haproxy --note \"new certificate\"",
       "  ssyncdctl files write haproxy --from /srv/haproxy.new",
       "",
-      "Exit codes: 0 the version is live; 65 a member refused the version; 75 there is",
-      "no quorum, another change came first, or a file is still being written; 77 only",
-      "root may use --from."
+      "Exit codes: 0 the files are in use; 65 a member refused the files; 75 there is",
+      "no quorum, another version was published first, or a file is still being",
+      "written; 77 only root may use --from."
     })
 final class FilesWriteCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;
@@ -42,7 +43,7 @@ final class FilesWriteCommand implements Callable<Integer> {
       names = "--from",
       paramLabel = "DIR",
       description =
-          "Publish the files in DIR instead of the file set's own directory. The live files stay"
+          "Publish the files in DIR instead of the file set's own directory. The files in use stay"
               + " unchanged until all members have accepted the new ones.")
   private Optional<Path> from = Optional.empty();
 

@@ -33,7 +33,8 @@ final class Headline {
       return "Replication works. This daemon's release does not report readiness for a failover.";
     }
     if (!ReadinessVerdicts.plannedCosts(status).isEmpty()) {
-      return "Replication works, but a failover has the known costs listed below.";
+      return "Replication works, but a failover would have the known costs (side effects) listed"
+                 + " below.";
     }
     return status.path("data").isEmpty()
         ? "A failover now would lose nothing."
@@ -94,7 +95,7 @@ final class Headline {
         + name
         + switch (problem.path("impact").asText()) {
           case "delay" -> " is still catching up.";
-          case "outage" -> " is not ready, so client requests may fail.";
+          case "outage" -> " is not ready to serve clients, so their requests may fail.";
           case "not-replicated" -> " serves clients, but does not replicate all changes.";
           default -> " is not ready and may " + ReadinessVerdicts.effect(problem) + ".";
         };

@@ -24,8 +24,8 @@ import picocli.CommandLine.Spec;
       "The records are also removed from kernel tables and maps. Every member then compacts its"
           + " Raft log and snapshots until no file contains them, which takes a few seconds.",
       "Pound cannot delete a session. A purged session stays in Pound until it expires, and is"
-          + " replicated again if its client sends another request. Files that ssyncdctl snapshot"
-          + " save created are not changed."
+          + " replicated again if its client sends another request. Backups made with ssyncdctl"
+          + " snapshot save keep the purged records."
     },
     footer = {
       "",
@@ -40,7 +40,7 @@ import picocli.CommandLine.Spec;
       "  ssyncdctl purge --older-than 30d --scope shop   erase old records of a farm",
       "",
       "Exit codes: 0 no member's files contain the records; 1 no session has that",
-      "hidden-... name; 65 a program that uses the records cannot delete them; 75",
+      "hidden-... name; 65 ssyncd cannot delete the records from a local table; 75",
       "there is no quorum, or some members have not finished, so purge again when all",
       "members are up; 77 nothing matched, but only root and the group in",
       "control.secrets may search secret keys."

@@ -10,8 +10,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "abandon",
     description = {
-      "Discards the partial data of an interrupted restore.",
-      "The current records are not changed."
+      "Discards the partial data of an interrupted snapshot restore.",
+      "The cluster's replicated records are not changed."
     },
     footer = {
       "",

@@ -13,7 +13,7 @@ import picocli.CommandLine.ParentCommand;
     description = {
       "Starts replicating a farm, the xt_recent tables or the nftables maps.",
       "Forms: start http FARM, start recent, start nft.",
-      "The setting applies to the whole cluster, and survives restarts and failovers."
+      "Replication starts for the whole cluster, and stays on after restarts and failovers."
     },
     footer = {
       "",

@@ -19,7 +19,7 @@ import picocli.CommandLine.ParentCommand;
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl status             show the verdict, members and warnings",
+      "  ssyncdctl status             show cluster health, members and warnings",
       "  ssyncdctl status --verbose   add internal states and counters",
       "  ssyncdctl -o json status     print a stable format for scripts",
       "",

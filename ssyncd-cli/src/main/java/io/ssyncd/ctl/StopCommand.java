@@ -13,7 +13,7 @@ import picocli.CommandLine.ParentCommand;
     description = {
       "Stops replicating a farm, the xt_recent tables or the nftables maps.",
       "Forms: stop http FARM, stop recent, stop nft.",
-      "The cluster keeps the existing records."
+      "The cluster keeps the records that it has already replicated."
     },
     footer = {
       "",

@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
     footer = {
       "",
       "The command waits for a successor that is catching up. It refuses a successor",
-      "that is less ready than the current leader.",
+      "that is less ready to serve clients than the current leader.",
       "",
       "Examples:",
       "  ssyncdctl switch master   make this member the leader",
@@ -64,7 +64,10 @@ final class SwitchCommand implements Callable<Integer> {
               + " ignored.")
   private List<String> old = List.of();
 
-  @Option(names = "--force", description = "Switch at once, even to a member that is not ready.")
+  @Option(
+      names = "--force",
+      description =
+          "Transfer leadership at once, even to a member that is not ready to serve clients.")
   private boolean force;
 
   @Option(
@@ -103,7 +106,8 @@ final class SwitchCommand implements Callable<Integer> {
           .println(
               "ssyncdctl: Switched although "
                   + Foreign.shown(answer.result().path("forced").asText())
-                  + ". A leader that is not ready may hand over to a better member at once.");
+                  + ". A leader that is not ready to serve clients may at once hand over to a"
+                  + " better-prepared member.");
     }
     return answer.exit();
   }

@@ -54,7 +54,8 @@ final class WatchCommand implements Callable<Integer> {
       names = "--op",
       paramLabel = "OP",
       description =
-          "Show only this operation: put, delete, clear or restored. You can repeat the option.")
+          "Show only this type of change: put, delete, clear or restored (by ssyncdctl snapshot"
+              + " restore). You can repeat the option.")
   private List<Op> operations = List.of();
 
   @Option(names = "--count", paramLabel = "N", description = "Exit after N changes.")

@@ -29,7 +29,8 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 all records are in place; 65 some records were refused, failed",
       "verification or are missing from this member; 75 the cluster or the write",
-      "target is unreachable, or this member is ingesting from that Pound."
+      "target is unreachable, or this member is replicating the target Pound's",
+      "sessions to the cluster (see --force)."
     })
 final class WriteCommand implements Callable<Integer> {
   @ParentCommand private @Nullable Main main;
@@ -39,7 +40,9 @@ final class WriteCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft|all",
       converter = KindWord.OrAll.class,
       completionCandidates = KindWord.OrAll.class,
-      description = "The record kind to restore. The word all restores every kind.")
+      description =
+          "The record kind to write to this host's Pound or kernel. The word all selects every"
+              + " kind.")
   private String what = KindWord.OrAll.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
@@ -47,7 +50,7 @@ final class WriteCommand implements Callable<Integer> {
 
   @Option(
       names = "--dry-run",
-      description = "Report what would change, with examples, and change nothing.")
+      description = "Report what would change, with sample records, and change nothing.")
   private boolean dryRun;
 
   @Option(
@@ -88,7 +91,8 @@ final class WriteCommand implements Callable<Integer> {
       tool.err()
           .println(
               "ssyncdctl: warning: There is no quorum, so the records come from this member's local"
-                  + " replica. To continue without the other member, restart with ssyncd -M.");
+                  + " replica. To continue without the other member of the pair, restart this"
+                  + " daemon with ssyncd -M.");
     }
     return answer.exit();
   }

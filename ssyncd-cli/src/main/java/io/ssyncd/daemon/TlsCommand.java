@@ -221,7 +221,7 @@ final class TlsCommand implements Callable<Integer> {
     toldOfMembers(out, names);
     out.println();
     out.println("Copy the files to /etc/ssyncd on each member. Only the daemon may read the key.");
-    out.println("Every ssyncd.conf needs this block in its cluster section. The examples have it:");
+    out.println("Put this block in the cluster section of every ssyncd.conf, as in the examples:");
     out.println();
     out.println("    tls {");
     out.println("      certificate = /etc/ssyncd/${ssyncd.node}.crt");

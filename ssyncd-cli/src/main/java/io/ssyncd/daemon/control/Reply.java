@@ -9,7 +9,7 @@ import java.io.InputStream;
 public interface Reply {
   /** What the client sends behind its request, to the end; may wait for the client. */
   default InputStream body() {
-    throw new UnsupportedOperationException("this request has no body");
+    throw new UnsupportedOperationException("this control request has no body");
   }
 
   /** Who asks; {@link Access#NOBODY} where that cannot be known. */

@@ -23,7 +23,8 @@ public final class FollowedCollector implements MultiCollector {
     return new Metrics()
         .gauge(
             "ssyncd_materialise_cpu_ratio",
-            "CPU used by standby sync during the last minute, as a fraction of one core.",
+            "CPU used during the last minute by standby sync (a follower's writes to its Pound or"
+                + " kernel), as a fraction of one core.",
             now.cpuShare())
         .gauge(
             "ssyncd_materialise_cpu_bound_ratio",
@@ -35,15 +36,18 @@ public final class FollowedCollector implements MultiCollector {
             each(now, FollowedSinks.Sink::lagEntries))
         .gauge(
             "ssyncd_materialise_paused",
-            "1 while standby sync is paused for this farm or record kind.",
+            "1 while standby sync (a follower's writes to its Pound or kernel) is paused for this"
+                + " farm or record kind.",
             each(now, sink -> sink.paused() == null ? 0 : 1))
         .counter(
             "ssyncd_materialise_writes",
-            "Standby sync writes since this member became a follower.",
+            "Writes of replicated records to the local Pound or kernel (standby sync) since this"
+                + " member became a follower.",
             each(now, FollowedSinks.Sink::writes))
         .counter(
             "ssyncd_materialise_records",
-            "Records that standby sync has written or deleted since this member became a follower.",
+            "Records that standby sync has written to or deleted from the local Pound or kernel"
+                + " since this member became a follower.",
             each(now, FollowedSinks.Sink::records))
         .build();
   }

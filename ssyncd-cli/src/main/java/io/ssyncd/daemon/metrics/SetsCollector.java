@@ -30,11 +30,13 @@ public final class SetsCollector implements MultiCollector {
     return new Metrics()
         .gauge(
             "ssyncd_files_version",
-            "Number of the file set's live version; 0 if there is none.",
+            "Version number of the file set's current published version; 0 if none has been"
+                + " published.",
             now.stream().map(set -> new Point(number(set.current()), of(set))))
         .gauge(
             "ssyncd_files_equal",
-            "1 if the member is reachable and its files match the file set's live version.",
+            "1 if the member is reachable and its files match the file set's current published"
+                + " version.",
             now.stream()
                 .flatMap(
                     set ->
@@ -53,8 +55,8 @@ public final class SetsCollector implements MultiCollector {
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .gauge(
             "ssyncd_files_withheld",
-            "Files and directories that this member leaves out when it publishes a version of the"
-                + " file set.",
+            "Files and directories in the file set that this member cannot publish to the other"
+                + " members. A whole directory counts as one.",
             sets.withheld().entrySet().stream()
                 .map(set -> new Point(set.getValue().size(), Labels.of("set", set.getKey()))))
         .counter(
@@ -69,7 +71,7 @@ public final class SetsCollector implements MultiCollector {
                             Labels.of("reason", count.getKey().substring(REFUSED.length())))))
         .counter(
             "ssyncd_files_published",
-            "File set versions that this member published and that went live.",
+            "File set versions that this member published and that the members put into use.",
             one(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",

@@ -18,7 +18,8 @@ final class SinkMetrics {
   static void add(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_sink_state",
-        "State of writing to Pound or the kernel: 1 for the current state, 0 for the others.",
+        "1 if the label state names the current state of writing replicated records to Pound or the"
+            + " kernel; 0 for all other states.",
         now.feeds().stream()
             .flatMap(
                 feed ->

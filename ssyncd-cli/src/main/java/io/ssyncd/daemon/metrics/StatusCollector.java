@@ -29,13 +29,13 @@ final class StatusCollector implements MultiCollector {
     Metrics all = new Metrics();
     all.gauge(
         "ssyncd_state",
-        "This member's step on the way from follower to serving leader: 1 for the current state, 0"
-            + " for the others.",
+        "1 if the label state names this member's current step in the promotion from follower to"
+            + " serving leader; 0 for all other steps.",
         Stream.of(NodeState.values())
             .map(s -> new Point(now.state() == s ? 1 : 0, Labels.of("state", s.name()))));
     all.gauge(
         "ssyncd_state_since_timestamp_seconds",
-        "Unix time at which this member entered its current promotion state.",
+        "Unix time at which this member entered the state that ssyncd_state reports.",
         now.stateSince().toEpochMilli() / 1e3);
     all.gauge("ssyncd_leader", "1 if this member is the leader.", is(now.role(), "leader"));
     all.gauge(
@@ -168,7 +168,8 @@ final class StatusCollector implements MultiCollector {
         now.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
     all.gauge(
         "ssyncd_feed_ingesting",
-        "1 if this member is ingesting local changes of this farm or record kind.",
+        "1 if this member is replicating the local changes of this farm or record kind to the"
+            + " cluster.",
         now.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
     all.counter(
         "ssyncd_feed_events",
@@ -184,22 +185,22 @@ final class StatusCollector implements MultiCollector {
     all.gauge(
         "ssyncd_feed_not_adopted",
         "Records that already existed locally when this member became leader, and that are not"
-            + " replicated because of the adopt setting.",
+            + " replicated because of the adopt setting (such as http.adopt).",
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
   private static void queues(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_queue_depth",
-        "Number of items in the queue.",
+        "Number of items in the internal queue that the label queue names.",
         now.queues().stream().map(q -> new Point(q.depth(), Labels.of("queue", q.name()))));
     all.gauge(
         "ssyncd_queue_bound",
-        "Capacity of the queue.",
+        "Capacity of the internal queue that the label queue names.",
         now.queues().stream().map(q -> new Point(q.bound(), Labels.of("queue", q.name()))));
     all.counter(
         "ssyncd_queue_overflows",
-        "Times that the queue overflowed.",
+        "Overflows of the internal queue that the label queue names.",
         now.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 

@@ -70,8 +70,8 @@ public final class PairOptions {
   @Option(
       names = "--insecure",
       description =
-          "Run without a shared key. Anyone who can reach the port can then join and modify"
-              + " sessions.")
+          "Run without a shared key. Anyone who can reach the port can then join the cluster and"
+              + " modify sessions.")
   private boolean insecure;
 
   @Option(
@@ -129,8 +129,8 @@ public final class PairOptions {
           if (value != null) {
             throw wrong(
                 option
-                    + " is only valid in pair mode (-M or -B); otherwise, use the configuration"
-                    + " file");
+                    + " is only valid in pair mode (-M or -B); without those flags, settings come"
+                    + " from the configuration file");
           }
         });
   }

@@ -78,7 +78,8 @@ final class DataSection {
           "keep",
           "adds up to "
               + all
-              + " generations, including the defaults of the keys that are not set; the maximum is "
+              + " generations (snapshots), including the defaults of the keys that are not set; the"
+              + " maximum is "
               + Retention.MOST_GENERATIONS);
     }
   }

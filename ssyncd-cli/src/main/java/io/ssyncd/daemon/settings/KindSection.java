@@ -38,7 +38,7 @@ record KindSection(
     }
     return Optional.of(
         WarningCatalogue.SECTION_NOT_ENABLED.with(
-            "The section %1$s lacks enabled = true, so this member does not replicate those records automatically. Set %1$s.enabled = true, or false if that is intended."
+            "The section %1$s lacks enabled = true, so this member does not replicate %1$s records automatically. Set %1$s.enabled = true to replicate them, or false to silence this warning."
                 .formatted(kind.word())));
   }
 

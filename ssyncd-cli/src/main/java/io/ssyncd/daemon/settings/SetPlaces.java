@@ -85,8 +85,8 @@ final class SetPlaces {
   Optional<String> objection(String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
         ? Optional.of(
-            "is not a directory; to replicate one file, set path to its directory and list the file"
-                + " in the setting named only")
+            "is not a directory; to replicate one file, set path to its directory and add only ="
+                + " [\"FILE\"] to the file set")
         : take("the path of file set " + name, path, programs);
   }
 
