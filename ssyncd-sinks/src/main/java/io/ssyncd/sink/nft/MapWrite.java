@@ -166,6 +166,9 @@ final class MapWrite {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else if (here == null && seen.test(each.key())) {
         takenOut++;
+      } else if (here == null && wanted.isDeletedMeanwhile(each, now)) {
+        // The source forgets a key once its deletion is committed, so this check must come second.
+        tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(
             Reason.UNKNOWN_BACKEND, () -> map.data().text(map.data().swapMarks(each.data())));

@@ -28,6 +28,9 @@ final class WantedElements {
   private final ChangedRecords records;
   private final Map<Bytes, Element> byKey;
 
+  /** The keys of the elements that come from xt_recent entries and have no record of their own. */
+  private final Set<Bytes> translated = new HashSet<>();
+
   /**
    * Looks them up.
    *
@@ -97,6 +100,7 @@ final class WantedElements {
       boolean isLater = known == null || entry.endMs() > known.endMs();
       if (isLater && entry.usedMs() > droppedAtMs(entry)) {
         put(entry);
+        translated.add(entry.element(map).key());
         taken++;
       }
     }
@@ -147,6 +151,14 @@ final class WantedElements {
       atMs = Math.max(atMs, recent.get().droppedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
+  }
+
+  /** Returns whether the deletion of a wanted element was committed after this write began. */
+  boolean isDeletedMeanwhile(Element wanted, long nowMs) {
+    NftEntry entry = NftEntry.of(map, wanted, nowMs);
+    return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
+        && droppedAtMs(entry) != Long.MIN_VALUE
+        && !translated.contains(wanted.key());
   }
 
   private long droppedAtMs(NftEntry entry) {

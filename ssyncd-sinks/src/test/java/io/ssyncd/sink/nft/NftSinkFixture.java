@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 
 /** A sink on maps that are made up: one of clients to marks, of two minutes. */
@@ -36,6 +37,7 @@ abstract class NftSinkFixture {
   final TableIntake cluster = new TableIntake();
   final MadeUpMaps kernel = new MadeUpMaps();
   final Set<Bytes> seen = new HashSet<>();
+  Predicate<Bytes> isSeen = seen::contains;
   final long now = System.currentTimeMillis();
   MapShape clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 0);
   NftSink sink;
@@ -56,7 +58,7 @@ abstract class NftSinkFixture {
             backends,
             fromRecent);
     SharedMaps shared = new SharedMaps(() -> kernel);
-    return new NftSink(config, shared, new WrittenMaps(shared), (map, key) -> seen.contains(key));
+    return new NftSink(config, shared, new WrittenMaps(shared), (map, key) -> isSeen.test(key));
   }
 
   static MapShape shape(String name, String identity, FieldType key, int size) {

@@ -74,6 +74,22 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
+  void doesNotRestoreAnElementWhoseDeletionIsCommittedDuringTheWrite() throws Exception {
+    hold("10.0.0.1", 0x200, 60_000);
+    Mutation deletion = new Mutation.Delete(session("10.0.0.1", 0, 0).toRecord().key());
+    isSeen =
+        key -> {
+          cluster.apply(deletion);
+          return false;
+        };
+
+    ScopeReport report = write();
+
+    assertThat(kernel.of(CLIENTS)).isEmpty();
+    assertThat(report.complete()).isTrue();
+  }
+
+  @Test
   void whatSomebodyTookOutWhileTheSourceSpeaksStaysOut() throws Exception {
     hold("10.0.0.1", 0x200, 60_000);
     seen.add(address("10.0.0.1"));
