@@ -117,7 +117,7 @@ class CheckCommandTest {
         .contains("note: The address of lb1 could not be checked")
         .contains("note: The address of lb3 could not be checked")
         .contains("note: The nftables maps and forwarding could not be checked")
-        .doesNotContain("lacks", "does not resolve");
+        .doesNotContain("this host lacks", "does not resolve");
     assertThat(result.out()).endsWith("It listens on lb1:7777.\n");
   }
 

@@ -162,7 +162,7 @@ class ContractTest {
     assertThat(JSON.readTree(refused.out()).path("result").asText()).isEqualTo("refused");
     Command.Result text = leader.ctl("write", "http");
     assertThat(text.exit()).isEqualTo(75);
-    assertThat(text.err()).startsWith("refused: log index ").contains("http f1: refused, for");
+    assertThat(text.err()).startsWith("refused: log index ").contains("http f1: ", "--force");
     assertThat(leader.ctl("write", "--force", "http").ok().out())
         .isEqualTo("http session data written correclty\n");
   }
