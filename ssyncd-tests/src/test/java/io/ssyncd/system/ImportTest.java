@@ -150,7 +150,7 @@ class ImportTest {
     Member follower = cluster.followers().get(0);
     Command.Result result = follower.ctl("import", "127.0.0.1:1");
     assertThat(result.exit()).isEqualTo(75);
-    assertThat(result.err()).contains(leader.name() + " does");
+    assertThat(result.err()).contains("leader is " + leader.name());
     assertThat(leader.ctl("import", "nonsense").exit()).isEqualTo(64);
   }
 

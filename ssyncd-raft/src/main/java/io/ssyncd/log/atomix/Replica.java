@@ -162,8 +162,8 @@ final class Replica {
       throw halt.now(
           "cannot read the snapshot ("
               + cause
-              + "), so this member stops; empty its data directory and restart it to copy the state"
-              + " from the other members",
+              + "), so this member stops; if the other members are in sync, let it rejoin with an"
+              + " empty log, as docs/operations/membership.md describes",
           cause);
     }
   }
