@@ -123,6 +123,6 @@ class ShiftedClockTest {
           () -> lastSeenMs(member) < after + AHEAD.toMillis() / 2);
       assertThat(lastSeenMs(member)).isBetween(before - slack, after + slack);
     }
-    assertThat(heir.output()).contains("with timestamps moved back");
+    assertThat(heir.output()).contains("Correcting the timestamps");
   }
 }
