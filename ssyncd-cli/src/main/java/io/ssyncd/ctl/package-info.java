@@ -8,6 +8,9 @@
  * <p>Two alternatives to class-data archives were rejected: a native image needs a build for each
  * platform, and a client in another language would be a second implementation of the control
  * protocol.
+ *
+ * <p>ssyncd uses static class-data archives, because the JVM's dynamic archives omit libraries that
+ * were compiled for old Java versions, such as picocli.
  */
 @NullMarked
 package io.ssyncd.ctl;

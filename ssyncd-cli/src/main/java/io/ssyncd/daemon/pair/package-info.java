@@ -7,6 +7,16 @@
  * <p>Because a JVM cannot fork, {@code -d} starts a second process and waits for a response that
  * carries the pid of that process. Members are named after their hosts, with the suffix {@code -2}
  * if the name is taken.
+ *
+ * <p>{@code -M} gives the cluster a new name and makes this daemon its only member. The new name is
+ * stored before the membership is reset, so a crash between the two steps is safe.
+ *
+ * <p>When two members connect, both prove that they hold a shared key, with an HMAC over fresh
+ * nonces and the cluster and member names. The connecting member sends its HMAC first, so an
+ * attacker who connects receives no HMAC to use for guessing the key.
+ *
+ * <p>Until its peer has joined, the leader listens on all local addresses, because it cannot know
+ * which one the peer will use.
  */
 @NullMarked
 package io.ssyncd.daemon.pair;

@@ -1,4 +1,11 @@
-/** Sets on this host's disk, by the commands {@code zfs} and {@code btrfs}. Knows no cluster. */
+/**
+ * Sets on this host's disk, by the commands {@code zfs} and {@code btrfs}. Knows no cluster.
+ *
+ * <p>OpenZFS's {@code written@} property lags by seconds, and btrfs transaction numbers also
+ * advance without writes. The daemon therefore cannot tell from these values whether a dataset has
+ * changed. To find out, the daemon takes a snapshot, and destroys it again if it equals the
+ * previous snapshot.
+ */
 @NullMarked
 package io.ssyncd.data.disk;
 

@@ -4,6 +4,34 @@
  * <p>Log segments are memory-mapped, and reading a segment while it is deleted crashes the process.
  * All log reads therefore run on the Raft server's thread, in parts of 256 KiB so that heartbeats
  * are not delayed.
+ *
+ * <p>The project should switch from Atomix to Ratis in any of these cases:
+ *
+ * <ul>
+ *   <li>If a bug in election, log matching or commit cannot be worked around.
+ *   <li>If a vulnerable dependency of Atomix cannot be overridden, or Atomix does not run on a
+ *       required JDK.
+ *   <li>If a cluster needs more than seven members, or outgrows 32 MB log segments.
+ *   <li>If Ratis becomes at least half as fast as Atomix.
+ * </ul>
+ *
+ * <p>A follower rejects a pre-vote if it recently had contact with the leader. This rule does not
+ * apply to real vote requests, because the successor in a handover requests votes while the leader
+ * is still alive.
+ *
+ * <p>Membership follows these rules:
+ *
+ * <ul>
+ *   <li>A membership change takes effect as soon as it is appended to the log. Followers undo the
+ *       change if a new leader's log lacks it.
+ *   <li>Members with empty logs form a new cluster only if they are a quorum and no reachable
+ *       member has a log.
+ *   <li>A voter that lost its data directory has forgotten which entries it acknowledged. The voter
+ *       therefore asks the other members where their logs end. The voter waits until a quorum has
+ *       responded, not counting itself (in a cluster of two, until the other member has responded).
+ *       Until its own log has caught up, a voter that lost its data does not stand for election and
+ *       votes only for candidates whose logs reach the log ends that the other members reported.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.log.atomix;

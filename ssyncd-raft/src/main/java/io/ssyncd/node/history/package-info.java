@@ -1,6 +1,12 @@
 /**
  * What the log still tells of a record: which entries changed it, when and how. Nothing is kept for
  * it in memory or in the table; whoever asks waits for the log to be read.
+ *
+ * <p>An index from records to log entries was rejected, because it would cost 8 bytes per record.
+ * Such an index would also find only a session's latest update, not the log entry that assigned its
+ * backend. Each response states how far back in the Raft log the scan began. One scan runs at a
+ * time, and four more may wait. After {@code snapshot restore}, {@code history} shows each record's
+ * value from the snapshot file, even if the restore kept a newer value instead.
  */
 @NullMarked
 package io.ssyncd.node.history;

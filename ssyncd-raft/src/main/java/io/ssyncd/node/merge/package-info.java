@@ -2,6 +2,38 @@
  * Brings the sessions that a member collects while it is not ingesting to the leader, which merges
  * them into the cluster. See docs/internals/design/leadership.md. Internal: not an API for
  * programs.
+ *
+ * <p>A follower collects the records to forward in three steps:
+ *
+ * <ul>
+ *   <li>Detect: a member always monitors its Pound. It polls its xt_recent tables and nftables maps
+ *       while it holds the VIP or replicates as the leader, and for 15 s afterwards.
+ *   <li>Filter: a follower forwards a Pound session only if the session was used while the follower
+ *       held the VIP. This excludes sessions that health checks create on a standby. A follower
+ *       that cannot tell whether it holds the VIP forwards every session that is used.
+ *   <li>Queue: the follower queues up to 262,144 records and 48 MiB in memory per farm, table or
+ *       map.
+ * </ul>
+ *
+ * <p>A leader that runs ssyncd 1.0.0 rejects forwarded records, which then stay in the follower's
+ * queue.
+ *
+ * <p>A follower forwards kernel records even if it no longer holds the VIP, because NAT rules keep
+ * serving clients that have a stale ARP entry. With {@code http.adopt = never}, a follower forwards
+ * no Pound sessions.
+ *
+ * <p>Forwarding must not bring back records that a {@code clear} or {@code purge} command deleted.
+ * The leader therefore discards a forwarded record that is absent from the replicated state and has
+ * not been used since such a command ran on its farm, table or map. If you purge one client during
+ * a partition, this rule can also discard other clients' sessions that an isolated follower has
+ * queued. A session that the leader's Pound deleted by itself, without such a command, is
+ * replicated again if a client used it on another balancer.
+ *
+ * <p>A client can reach a follower before the client's session has been written there. Suppose that
+ * the unexpired replicated session names backend A, and the follower's Pound now picks backend B.
+ * The follower then sends the leader a session record with backend A and the new timestamp, so that
+ * the client returns to A. If the client is still using B after 10 s, the follower sends a record
+ * with backend B. The same rule applies to nftables maps.
  */
 @NullMarked
 package io.ssyncd.node.merge;

@@ -23,6 +23,31 @@
  * followed by a dump, because client events may have been lost. If {@code poundctl} fails, the dump
  * alone verifies the write. An expired session is counted but is not a refusal, so it does not
  * cause exit code 65.
+ *
+ * <p>A session whose service was removed from {@code pound.cfg} stays replicated for at least a
+ * day.
+ *
+ * <p>A member that rejects sessions as {@code renamed-service} or {@code ambiguous-service} is not
+ * ready for a failover: it would lose sessions whose backend still exists, and another balancer
+ * might keep them. A follower whose {@code pound.cfg} lacks a session's backend or service is also
+ * not ready for a failover, unless the leader's file lacks that backend or service too.
+ *
+ * <p>Frequent dumps under load have crashed Pound 2.8a.15, so writes follow these rules:
+ *
+ * <ul>
+ *   <li>If a Pound serves clients, the daemon requests one dump after each burst of writes. While
+ *       writes continue, the interval between dumps doubles up to 30 s.
+ *   <li>If ssyncd does not know which member holds the VIP, standbys keep forwarding to the leader
+ *       the sessions that health checks create in their Pounds. Each write requires a dump, so a
+ *       busy leader writes forwarded sessions to its Pound only during one 10 s window every 10
+ *       minutes. A leader is busy if its Pound reports 10 or more session events per second. Set
+ *       {@code promotion.vip} to avoid this delay.
+ *   <li>The daemon starts no routine dump when Pound is about to remove its expired sessions,
+ *       because a dump at that moment can crash Pound 2.8a.15.
+ *   <li>The daemon writes nothing to a Pound that sends no session events, because the daemon could
+ *       unknowingly overwrite newer sessions. {@code poundctl} cannot show which sessions are
+ *       newer, because it lists no timestamps.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.sink.pound;

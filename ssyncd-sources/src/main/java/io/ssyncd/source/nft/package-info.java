@@ -4,6 +4,21 @@
  *
  * <p>In standby mode, an element counts as changed by a client if its data differs from the
  * replicated record or it expires more than 0.1 s later.
+ *
+ * <p>Reading and writing maps follows these rules:
+ *
+ * <ul>
+ *   <li>The kernel's listing of a map can omit live elements while other elements expire. The
+ *       daemon therefore looks up a missing element by its key, and replicates a deletion only if
+ *       that lookup also finds nothing.
+ *   <li>Each record includes the map's key type and data type, so that ssyncd can refuse to write
+ *       it to a map with other types. The kernel checks only the lengths of keys and values, not
+ *       their types. Records store packet marks in big-endian byte order.
+ *   <li>To update an expiry time, the daemon deletes and adds the element in one transaction,
+ *       because Linux 6.1 ignores the new time when an existing element is added again. If the
+ *       local element expires later than the replicated one, the daemon does not overwrite it,
+ *       because the client has reached this balancer more recently.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.source.nft;

@@ -7,6 +7,59 @@
  * <p>Two changes to {@code pound.cfg} go undetected if no daemon was running: the replacement of a
  * parent directory, and an edit within about 20 ms of Pound's start (0.1 s for a Pound without a
  * monitor process).
+ *
+ * <p>A replicated session identifies its listener, service and backend by labels:
+ *
+ * <ul>
+ *   <li>A listener's label is 0x80000000 plus the port.
+ *   <li>A service's label is the first four bytes of the SHA-256 hash of a string that identifies
+ *       the service.
+ *   <li>A backend's label is the first four bytes of the SHA-256 hash of {@code address:port} (for
+ *       a redirect, of its configuration line).
+ * </ul>
+ *
+ * <p>The daemon builds several identifying strings for each service from its name (N), its
+ * request-matching lines (R) and its listener's address (A). In order of preference, the strings
+ * are {@code name N}, {@code requests R} and {@code all A|N|R}. Services with the same name,
+ * matching lines and address get the numbered strings {@code 1 A|N|R}, {@code 2 A|N|R} and so on. A
+ * session's service label is the hash of the first of these strings that no other service on the
+ * same port shares. To write a session to Pound, the daemon looks for a service with an identifying
+ * string whose hash equals the session's label. Never change the format of these strings, because
+ * their hashes are stored in Raft logs.
+ *
+ * <p>The daemon saves the {@code pound.cfg} that each running Pound uses. If the file changed after
+ * Pound started and no saved copy exists, {@code status} reports {@code
+ * configuration-newer-than-process}. The daemon then cannot compute labels, so it replicates that
+ * Pound's sessions with their {@code pound.cfg} positions and writes no sessions to that Pound.
+ *
+ * <p>ssyncd's pre-release cannot read labels, so sessions use positions until all members are
+ * upgraded. The leader then converts the existing sessions from positions to labels once, which
+ * adds about 11 MB to the log per 100,000 sessions. Sessions in a snapshot file from the
+ * pre-release still identify backends by position. If you restore such a file after changing {@code
+ * pound.cfg}, a session can move to another backend at the same address.
+ *
+ * <p>The daemon reads {@code /proc} to detect a stopped Pound process. To detect other hangs, it
+ * sends a probe message to Pound's session socket, but only if Pound has sent nothing for 30 s,
+ * because each probe adds a line to Pound's log. If another program connects to the session socket,
+ * Pound stops sending events to the daemon. The daemon detects such a connection from the socket
+ * file's access time and reconnects, with a backoff from 2 s to 5 minutes.
+ *
+ * <p>Replicated sessions use cluster time, but Pound expires sessions by the host's wall clock,
+ * which can step. After a forward step of more than a quarter of the farm's shortest TTL, the
+ * member writes all sessions to its Pound again. If Pound expires sessions because of the step,
+ * those deletions are not replicated. After its own clock steps forward, the leader also waits one
+ * record lifetime (TTL) before it expires any replicated records.
+ *
+ * <p>Clock steps have these further effects:
+ *
+ * <ul>
+ *   <li>If the clock is set back, Pound keeps sessions longer. A purged session that is still in
+ *       Pound can then appear to have been used after the purge, and be replicated again.
+ *   <li>A member that runs ssyncd 1.0.0 corrects Pound's timestamps only for a backward clock step,
+ *       and only in sessions that clients use after the step.
+ *   <li>If the daemon finds a session with a future timestamp in Pound at startup, it replicates
+ *       the session with the current time.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.source.pound;

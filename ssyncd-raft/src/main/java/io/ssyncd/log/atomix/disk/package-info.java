@@ -11,6 +11,10 @@
  * <p>Log segments are zeroed ahead in 4 KiB writes, because the kernel writes back everything that
  * one write brought into the page cache. A later sync takes 0.14 ms after 4 KiB writes and 3 ms
  * after 8 MiB writes. Read-ahead has the same effect, so a segment is scanned backwards at startup.
+ *
+ * <p>Syncing the {@code acknowledged} file after the log raises the median commit time from 0.79 ms
+ * to 0.94 ms (300-byte entries, three members on one disk). The two syncs must not run in parallel:
+ * after a power loss, {@code acknowledged} could then name entries that the log lacks.
  */
 @NullMarked
 package io.ssyncd.log.atomix.disk;
