@@ -64,7 +64,8 @@ final class TlsCommand implements Callable<Integer> {
         required = true,
         paramLabel = "NAME",
         description =
-            "The value of cluster.name in ssyncd.conf. Use ssyncd if that key is not set.")
+            "The cluster's name, as set by cluster.name in ssyncd.conf. If that key is not set, the"
+                + " name is \"ssyncd\".")
     private String cluster = "";
 
     @Option(

@@ -104,10 +104,11 @@ final class EntryDecoder {
 
   private String member() throws MalformedEntryException {
     String name =
-        interner.name(from.text("name of the member that reads session changes into the log"));
+        interner.name(from.text("name of the member that replicates its local session changes"));
     if (name.isEmpty()) {
       throw from.malformed(
-          "the log entry has an empty name for the member that reads session changes into the log");
+          "the log entry has an empty name for the member that replicates its local session"
+              + " changes");
     }
     return name;
   }

@@ -66,7 +66,7 @@ final class SnapshotReader {
     state.appliedIndex = from.i64("applied index");
     state.epoch = from.i64("epoch");
     state.sequence = from.i64("sequence");
-    if (flag("whether a member is reading session changes into the log")) {
+    if (flag("whether a member is currently replicating its local session changes")) {
       state.ingester = interner.name(from.name("ingester"));
     }
     feeds("started feeds", state.started);

@@ -211,8 +211,9 @@ final class OldAnswers {
         cut = true;
         out.writeBytes(CUT.getBytes(StandardCharsets.UTF_8));
         log.warn(
-            "A response to the legacy tool was truncated after {} bytes, because all pending"
-                + " responses share a limit of {} bytes.",
+            "A response to the ssyncdctl of the C++ ssyncd (the legacy tool) was truncated after {}"
+                + " bytes, because the daemon buffers at most {} bytes of unsent responses on"
+                + " control.legacy-socket.",
             taken,
             maxBytes);
       }

@@ -34,8 +34,9 @@ public enum WarningCatalogue {
       "No changes can be committed, because a majority of the members is unreachable or too slow.",
       "Start the missing members. If the quorum is still missing after `promotion.deadline`, the"
           + " VIP holder writes its local copy of the replicated sessions to Pound and the kernel."
-          + " If neither `promotion.vip` nor `notify-fifo` identifies the VIP holder, run"
-          + " `ssyncdctl write all --last-known` on the balancer that receives the traffic.",
+          + " A member needs `promotion.vip` or `promotion.notify-fifo` to know that it holds the"
+          + " VIP. Without that knowledge it writes nothing, so run `ssyncdctl write all"
+          + " --last-known` on the balancer that receives the traffic.",
       WarningField.LAST_KNOWN) {
     @Override
     public String advice(Warning warning) {
@@ -79,7 +80,7 @@ public enum WarningCatalogue {
       "A member is not ready for a failover",
       "Fix the cause on that member. Its log and status have details.",
       "A failover to this member would interrupt service, send clients to other backends, or be"
-          + " delayed until the member has caught up. There is one warning for each member and"
+          + " delayed until the member has caught up. Each member gets a separate warning for each"
           + " affected farm, file set or dataset.",
       "If the member is catching up, wait. Otherwise fix the cause that the message names. See"
           + " [Readiness](../operations/readiness.md).",
@@ -128,8 +129,8 @@ public enum WarningCatalogue {
       "Other members cannot connect to this host",
       "Allow the cluster port in the firewalls, in both directions.",
       "This member can connect to the members that the message names, but they cannot connect to"
-          + " it. It receives no log entries while one of them is the leader, and cannot vote for"
-          + " them.",
+          + " it. This member cannot vote for those members, and receives no log entries while one"
+          + " of them is the leader.",
       "Allow the TCP port that the message names between all members, in both directions. See"
           + " [Ports](ports-and-paths.md#ports)."),
   LAG(
@@ -174,8 +175,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A snapshot restore is unfinished",
       "Wait, repeat the restore, or run ssyncdctl snapshot abandon.",
-      "A `snapshot restore` is in progress or was interrupted. The replicated state is unchanged so"
-          + " far.",
+      "A `snapshot restore` is in progress or was interrupted. The restore has not changed the"
+          + " replicated state yet.",
       "Wait for the restore to finish, repeat it, or run `ssyncdctl snapshot abandon`."),
   CLOCK_OFFSET(
       Topic.CLUSTER,
@@ -183,9 +184,10 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A member's clock is off",
       "Synchronise that host's clock with NTP.",
-      "A member's clock is off by more than `cluster.clock-limit` (1 s). ssyncd corrects the ages"
-          + " of kernel table entries by the estimated offset. It corrects the timestamps of"
-          + " Pound's sessions if the offset is at least 2 s and most members' clocks agree.",
+      "A member's clock is off by more than `cluster.clock-limit` (1 s). ssyncd estimates the"
+          + " clock's offset and compensates for it in the ages of replicated kernel table entries."
+          + " In the timestamps of Pound's sessions, ssyncd compensates only if the offset is at"
+          + " least 2 s and most members' clocks agree with each other.",
       "Synchronise that member's clock with NTP."),
   SERVED_ALONE(
       Topic.CLUSTER,
@@ -194,8 +196,9 @@ public enum WarningCatalogue {
       "This member served clients without a quorum",
       "Restore the quorum. This member then replicates its new sessions.",
       "This member served clients without a quorum, so it holds sessions that are not replicated."
-          + " When the quorum returns, it requests leadership to replicate them. If Pound restarts"
-          + " before the quorum returns, the daemon writes the sessions back into Pound.",
+          + " When the quorum returns, this member asks to become leader so that it can replicate"
+          + " those sessions. If Pound restarts before the quorum returns, the daemon writes the"
+          + " sessions back into Pound.",
       "Start the missing members, and do not move the VIP until the warning clears."),
   CERTIFICATE_EXPIRES(
       Topic.CLUSTER,
@@ -203,8 +206,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "This member's certificate expires soon or has expired",
       "Run ssyncd tls member NAME --out DIR on the CA host; copy the files here.",
-      "This member's certificate expires within 14 days or has expired. No member can connect once"
-          + " it has expired.",
+      "This member's certificate expires within 14 days or has expired. After the certificate"
+          + " expires, no other member can connect to this member.",
       "Run `ssyncd tls member NAME --out DIR` on the host with the CA, and replace this member's"
           + " certificate and key files with the new ones. No restart is needed."),
   TLS_RENEWAL_FAILED(
@@ -224,7 +227,8 @@ public enum WarningCatalogue {
       "Run ssyncd tls init, or keep the members on a private network.",
       "Members communicate without TLS, so anyone who can read the network can read sessions."
           + " Without a shared key, any user on a member's host can also impersonate that member."
-          + " Only the log at startup and `ssyncd --check` report this.",
+          + " This warning appears only in the daemon's log at startup and in the output of `ssyncd"
+          + " --check`.",
       "Create certificates with `ssyncd tls init`, or use a private network and"
           + " `cluster.key-file`."),
   NO_KEY(
@@ -234,8 +238,8 @@ public enum WarningCatalogue {
       "The pair has no shared key",
       "Give both daemons the same --key-file.",
       "When two daemons run without a configuration file (pair mode) and with `--insecure`, they"
-          + " have no shared key and trust anyone who can reach the port. Only the log at startup"
-          + " reports this.",
+          + " have no shared key and trust anyone who can reach the port. This warning appears only"
+          + " in the daemon's log at startup.",
       "Start both daemons with the same `--key-file`."),
   ALL_ADDRESSES(
       Topic.CLUSTER,
@@ -244,8 +248,9 @@ public enum WarningCatalogue {
       "The master in pair mode listens on all addresses",
       "Use -a or --bind, or restart after the backup has joined.",
       "In a pair of daemons without a configuration file, the master (`ssyncd -M`) listens on all"
-          + " of its host's addresses. The backup daemon has never connected, so the master does"
-          + " not yet know which address the backup uses. Only the log at startup reports this.",
+          + " of its host's addresses. The master cannot choose a single address yet, because the"
+          + " backup daemon has never connected to it. This warning appears only in the daemon's"
+          + " log at startup.",
       "Choose one address with `-a` or `--bind`, or restart the master after the backup has"
           + " connected."),
   POUND_UNREACHABLE(
@@ -254,9 +259,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound is not reachable",
       "Start that Pound with -s, and check http.socket-dir.",
-      "No process listens on the farm's session socket. If this happens on the leader and"
-          + " keepalived is set up to move the VIP to the leader, leadership and the VIP move after"
-          + " one second to a member whose Pound processes are running.",
+      "No process listens on the farm's session socket. If keepalived is set up to keep the VIP on"
+          + " the leader, a leader with this warning hands over after one second. Leadership and"
+          + " the VIP then move to a member whose Pound processes are running.",
       "Start the farm's Pound with `-s`. Check that `http.socket-dir` contains its socket, and that"
           + " `Name` in its `pound.cfg` is the farm's name."),
   POUND_STALLED(
@@ -267,8 +272,8 @@ public enum WarningCatalogue {
       "If Pound stays hung, restart it.",
       "Pound accepted a request on its session socket and has not responded.",
       "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. If Pound"
-          + " has a monitor process, run `kill -9` on Pound's worker process instead, and the"
-          + " monitor starts a new worker."),
+          + " runs as a monitor (parent) process and a worker process, you need not restart it: run"
+          + " `kill -9` on the worker, and the monitor starts a new one."),
   POUND_GARBAGE(
       Topic.POUND,
       Severity.DEGRADED,
@@ -311,8 +316,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Pound sends no session events",
       "Restart that Pound, or kill -9 its worker if it has a monitor process.",
-      "Pound creates sessions but sends no session events, so they are not replicated. Pound gets"
-          + " into this state when an ssyncd daemon is killed while it is connected to Pound.",
+      "Pound creates sessions but does not report them to ssyncd, so the sessions are not"
+          + " replicated. Pound gets into this state when an ssyncd daemon is killed while it is"
+          + " connected to Pound.",
       "Run `kill -9` on the worker process whose pid the message names. Pound's monitor process"
           + " starts a new worker, which serves clients 2 s later. Do not use a plain `kill`, which"
           + " removes Pound's control socket, or `SIGHUP`, which stops Pound. If Pound has no"
@@ -336,8 +342,9 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The leader's Pound sends no session events",
       "Follow the advice for pound-deaf.",
-      "This member is the leader, but one of its Pounds sends no session events (`pound-deaf`)."
-          + " Leadership moves to a member on which more Pound processes work, if there is one.",
+      "This member is the leader, but one of its Pounds sends no session events (`pound-deaf`). If"
+          + " another member has more working Pound processes than this one, leadership moves to"
+          + " that member.",
       "See `pound-deaf`."),
   MEMBER_UNPREPARED(
       Topic.POUND,
@@ -348,11 +355,11 @@ public enum WarningCatalogue {
       "After a failover to this member, its Pound would refuse a farm's sessions. Usually"
           + " `pound.cfg` changed after Pound started, so ssyncd does not know which configuration"
           + " Pound runs. If the VIP follows the leader (`promotion.track-file`), other members are"
-          + " preferred as leader. `ssyncdctl switch master` on the affected member makes it the"
-          + " leader only with `--force`, as long as another member is better prepared for a"
-          + " failover.",
-      "Run `status` on that member for the cause. Restart its Pound. Restarting that Pound affects"
-          + " no client while another member holds the VIP."),
+          + " preferred as leader. While another member is better prepared for a failover,"
+          + " `ssyncdctl switch master` refuses to make the affected member the leader unless you"
+          + " add `--force`.",
+      "Run `status` on that member for the cause. Restart its Pound. While another member holds the"
+          + " VIP, you can restart the affected member's Pound without disturbing clients."),
   CONFIGURATION_NEWER_THAN_PROCESS(
       Topic.POUND,
       Severity.DEGRADED,
@@ -360,13 +367,14 @@ public enum WarningCatalogue {
       "pound.cfg changed after Pound started",
       "Restart that Pound.",
       "A farm's `pound.cfg` changed after Pound started and before this daemon read it, so Pound's"
-          + " running configuration is unknown. ssyncd therefore identifies each session's service"
-          + " and backend by their order in `pound.cfg` instead of by name. No sessions are written"
-          + " to that Pound.",
+          + " running configuration is unknown. Pound reports a session's service and backend by"
+          + " number, and ssyncd cannot translate the numbers into names without that"
+          + " configuration. ssyncd replicates the numbers instead. No sessions are written to that"
+          + " Pound.",
       "Restart that Pound. On a standby, you can restart Pound at once without affecting clients."
           + " Until that Pound has restarted, do not reorder the services or backends in"
-          + " `pound.cfg` on any balancer: a session could be assigned to another service's backend"
-          + " with the same address."),
+          + " `pound.cfg` on any balancer. After a reordering, a session could be assigned to the"
+          + " wrong service if that service has a backend with the same address."),
   RESTART_PENDING(
       Topic.POUND,
       Severity.DEGRADED,
@@ -385,9 +393,10 @@ public enum WarningCatalogue {
       "Use the same services, session settings and backends on all members.",
       "A farm's `pound.cfg` differs between members in settings that affect sessions: listener"
           + " ports, services and the requests they match, session type, ID and TTL, or backends.",
-      "Make these settings equal, and restart each Pound whose file changed. The order of the"
-          + " blocks, listener addresses, certificates, timeouts and logging are allowed to"
-          + " differ."),
+      "Make the session-related settings in `pound.cfg` the same on all members, and restart each"
+          + " Pound whose file changed. Members may still have different listener addresses,"
+          + " certificates, timeouts and logging, and may order the blocks of `pound.cfg`"
+          + " differently."),
   CONFIGURATION_ERROR(
       Topic.POUND,
       Severity.DEGRADED,
@@ -423,9 +432,10 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This member's Pound would refuse sessions",
       "Use the same pound.cfg everywhere; see ssyncdctl write --dry-run http.",
-      "This host's `pound.cfg` has several services with the same name on one port, or gives a"
-          + " backend a different address than the replicated sessions do. A failover to this host"
-          + " would send clients to other backends. The message gives the reason.",
+      "Some replicated sessions do not fit this host's `pound.cfg`. Either the file has several"
+          + " services with the same name on one port, or a backend's address in the file differs"
+          + " from the address in the sessions. A failover to this host would send clients to other"
+          + " backends. The message gives the reason.",
       "Correct `pound.cfg` and restart that Pound. `ssyncdctl write --dry-run http` lists the"
           + " sessions."),
   GLOBAL_SESSIONS(
@@ -435,12 +445,12 @@ public enum WarningCatalogue {
       "Sessions of Pound's global services are not replicated",
       "Move these services into a listener in pound.cfg.",
       "Pound does not report which global service (one outside any listener) a session belongs to,"
-          + " so these sessions are not replicated. Pound reports every session of a global service"
-          + " as belonging to the first backend of the first listener's first service. If a global"
-          + " service has a backend with the same address as that backend, ssyncd cannot tell their"
-          + " sessions apart and replicates the sessions of neither. `ssyncd_sessions_untold_total`"
-          + " counts the affected sessions.",
-      "Move these services into a listener in `pound.cfg`."),
+          + " so these sessions are not replicated. Pound wrongly attributes every session of a"
+          + " global service to the first backend of the first listener's first service. If a"
+          + " global service also uses the address of that first backend, ssyncd cannot recognise"
+          + " the wrongly attributed sessions. The first backend's own sessions are then not"
+          + " replicated either. `ssyncd_sessions_untold_total` counts the affected sessions.",
+      "Move each global service into a listener in `pound.cfg`."),
   MAINTENANCE_UNKNOWN(
       Topic.POUND,
       Severity.DEGRADED,
@@ -458,8 +468,8 @@ public enum WarningCatalogue {
       "poundctl failed",
       "Check the program that the setting http.farms.FARM.poundctl names.",
       "ssyncd runs `poundctl` to verify its writes to Pound. The program failed, or ssyncd refuses"
-          + " to run it because it is world-writable. Writes are still verified through the session"
-          + " socket.",
+          + " to run it because it is world-writable. ssyncd still verifies its writes by reading"
+          + " the sessions back from Pound's session socket.",
       "Fix the problem that the message names."),
   FOLLOWER_TRAFFIC(
       Topic.POUND,
@@ -480,14 +490,14 @@ public enum WarningCatalogue {
       "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
       "The standby sync, which continuously writes replicated sessions to a follower's Pound"
           + " (`http.materialise`), is paused or incomplete. With `http.adopt = never`, the sync"
-          + " pauses while that Pound has traffic or this host holds the VIP. If ssyncd does not"
-          + " know which host holds the VIP, the sync also pauses just after this member loses"
-          + " leadership. The sync is incomplete just after the daemon or Pound has started. A"
-          + " failover to this member would wait for the missing sessions.",
+          + " pauses while that Pound has traffic or this host holds the VIP. The sync also pauses"
+          + " briefly after this member loses leadership, unless ssyncd knows which host holds the"
+          + " VIP. The sync is incomplete just after the daemon or Pound has started. A failover to"
+          + " this member would be delayed until the missing sessions are written to its Pound.",
       "Move the VIP to the leader, or leadership to the VIP holder. The standby sync resumes 5 s"
           + " after this Pound's last client traffic, or 5 s after this member lost leadership. If"
           + " this member's daemon or Pound has just started, wait for the warning to clear before"
-          + " you put the next balancer into maintenance mode."),
+          + " you put another balancer into maintenance mode."),
   SINK_FAILED(
       Topic.WRITES,
       Severity.DEGRADED,
@@ -507,8 +517,8 @@ public enum WarningCatalogue {
       "When ssyncd last wrote replicated records to Pound or the kernel, some were refused or had a"
           + " different value when read back. The warning clears after a write in which every"
           + " record is accepted, when Pound restarts, or when another member becomes leader. The"
-          + " warning also clears once every record that existed at the time of the incomplete"
-          + " write has expired or been used by its client again.",
+          + " warning also clears when all records from before the incomplete write have expired or"
+          + " have been refreshed by new client traffic.",
       "`ssyncdctl write all --dry-run` lists the refused records and the reason for each. Usually"
           + " this host's `pound.cfg` or firewall rules differ from those of the other members."),
   PROMOTION_LATE(
@@ -521,7 +531,7 @@ public enum WarningCatalogue {
           + " the replicated sessions to Pound or the kernel. The message counts the missing"
           + " records of each farm or record kind. This member already serves the farms whose"
           + " sessions it has finished writing.",
-      "Wait. If `sink-failed` is also reported, fix that."),
+      "Wait. If `sink-failed` is also reported, fix the cause of that warning."),
   NOT_WRITTEN(
       Topic.WRITES,
       Severity.NOTICE,
@@ -578,8 +588,8 @@ public enum WarningCatalogue {
       "Replication is started for too many farms",
       "Stop some farms: ssyncdctl stop http FARM",
       "Replication is started for more than 256 farms. The farms beyond that limit are not"
-          + " replicated. For this limit, all xt_recent tables together count as one farm, and all"
-          + " nftables maps count as another.",
+          + " replicated. Towards the limit of 256 farms, all xt_recent tables together count as"
+          + " one farm, and all nftables maps count as another.",
       "Stop some farms with `ssyncdctl stop http FARM`."),
   TABLE_EMPTIED(
       Topic.KERNEL,
@@ -589,8 +599,8 @@ public enum WarningCatalogue {
       "Find out which program reloads the firewall rules so often.",
       "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
           + " The daemon refills the table or map from the replicated state, at most once every 10"
-          + " s. The daemon does not restore records that you delete from an existing table or"
-          + " map.",
+          + " s. If you delete records without recreating the table or map, the daemon does not"
+          + " write them back.",
       "Find out which program reloads the firewall rules so often."),
   XT_RECENT_MISSING(
       Topic.KERNEL,
@@ -654,8 +664,9 @@ public enum WarningCatalogue {
       "Some xt_recent entries have too many hits to replicate in full",
       "Use a --hitcount of at most 4096.",
       "An xt_recent table has entries with more than 4,096 hits, but only the newest 4,096 hits of"
-          + " each are replicated. After a failover, a rule with a larger `--hitcount` matches only"
-          + " after the client has sent enough further packets.",
+          + " each are replicated. After a failover, an iptables rule with a `--hitcount` above"
+          + " 4,096 does not match until the client has sent enough new packets to make up for the"
+          + " lost hits.",
       "Use a `--hitcount` of at most 4,096."),
   TABLE_SLOW(
       Topic.KERNEL,
@@ -663,10 +674,10 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A large table or map is polled infrequently",
       "Split the clients among several tables or maps, or reduce the size.",
-      "An xt_recent table is so large that it is polled less often than every 5 s, or an nftables"
-          + " map less often than every 5 minutes. More frequent polls would use too much CPU and"
-          + " hold the kernel's lock for too long. The message gives the resulting replication"
-          + " delay.",
+      "A kernel table is so large that ssyncd has slowed its polling. The warning appears when the"
+          + " polling interval exceeds 5 s for an xt_recent table, or 5 minutes for an nftables"
+          + " map. More frequent polls would use too much CPU and hold the kernel's lock for too"
+          + " long. The message gives the resulting replication delay.",
       "Split the clients among several tables or maps. Alternatively, lower `ip_list_tot` for"
           + " xt_recent, or the `size` or `timeout` of an nftables map."),
   REMOVAL_FAILED(
@@ -683,8 +694,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "The conntrack tool is not running",
       "Check that the daemon has CAP_NET_ADMIN; modprobe nf_conntrack_netlink.",
-      "The `conntrack` program (set by `recent.conntrack`) does not run, so ssyncd detects new"
-          + " clients later, at its next poll of the xt_recent tables.",
+      "The `conntrack` program (set by `recent.conntrack`) is not running. ssyncd detects new"
+          + " clients with a delay, because it finds them only when it polls the xt_recent tables.",
       "The message gives the cause. The `conntrack` program needs CAP_NET_ADMIN and the kernel's"
           + " `nf_conntrack_netlink`."),
   CONNTRACK_SILENT(
@@ -693,8 +704,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "conntrack reports no new clients",
       "Run sysctl net.netfilter.nf_conntrack_events=1, or turn conntrack off.",
-      "New clients appear in the kernel's tables, but conntrack has reported none. ssyncd still"
-          + " detects the clients by polling, about 0.2 s later.",
+      "New clients appear in the kernel's tables, but conntrack has reported no new connections."
+          + " ssyncd still detects the clients by polling, about 0.2 s later.",
       "The message gives the cause. Run `sysctl net.netfilter.nf_conntrack_events=1`. If no rule"
           + " uses conntrack, or all packets of these clients are dropped, set `recent.conntrack ="
           + " off`."),
@@ -737,8 +748,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "nft.maps has a duplicate",
       "Remove the duplicate name from nft.maps, or correct it if it is a typo.",
-      "`nft.maps` contains the same name twice. Only the log at startup and `ssyncd --check` report"
-          + " this.",
+      "`nft.maps` contains the same name twice. This warning appears only in the daemon's log at"
+          + " startup and in the output of `ssyncd --check`.",
       "Remove the duplicate, or correct it if you meant another map."),
   NFT_UNAVAILABLE(
       Topic.KERNEL,
@@ -758,10 +769,10 @@ public enum WarningCatalogue {
       "If this persists, move the VIP or run ssyncdctl switch backup.",
       "This member is the leader but does not hold the VIP, so it does not replicate its local"
           + " sessions. The message names the VIP holder.",
-      "Wait first, because leadership moves to the VIP holder after the `promotion.hold-down`"
-          + " delay. If the warning persists, move the VIP to this member, or give up leadership"
-          + " with `ssyncdctl switch backup`. If no member holds the VIP, keepalived's log gives"
-          + " the cause."),
+      "Wait for the time set in `promotion.hold-down`, after which leadership moves to the VIP"
+          + " holder automatically. If the warning persists, move the VIP to this member, or give"
+          + " up leadership with `ssyncdctl switch backup`. If no member holds the VIP,"
+          + " keepalived's log gives the cause."),
   VIP_TWICE(
       Topic.VIP,
       Severity.DEGRADED,
@@ -781,9 +792,9 @@ public enum WarningCatalogue {
       "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
           + " addresses, or `promotion.vip` is not set and keepalived has sent no notification"
           + " since the daemon started.",
-      "Set `promotion.vip`. If you leave that key unset, the warning clears when keepalived next"
-          + " reports a VRRP state through its notify FIFO. A reload of keepalived does not always"
-          + " cause such a report."),
+      "Set `promotion.vip`. If you leave `promotion.vip` unset, the warning clears when keepalived"
+          + " next reports a VRRP state through its notify FIFO. Reloading keepalived does not"
+          + " always make it report its VRRP state."),
   VIP_REFUSED(
       Topic.VIP,
       Severity.DEGRADED,
@@ -800,9 +811,10 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "The VIP is flapping",
       "Read keepalived's log for the cause.",
-      "The VIP came to this host and left it at least twice within one minute, or within ten times"
-          + " `promotion.hold-down` if that is longer. Leadership moves to the VIP holder only"
-          + " after the VIP has stayed on that host for the `promotion.hold-down` time.",
+      "The VIP came to this host and left it at least twice within one minute, or within ten"
+          + " `promotion.hold-down` periods if those last longer than a minute. Leadership moves to"
+          + " the VIP holder only after the VIP has stayed on that host for the"
+          + " `promotion.hold-down` time.",
       "Read keepalived's log for the cause."),
   TRACK_FILE(
       Topic.VIP,
@@ -823,8 +835,9 @@ public enum WarningCatalogue {
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
           + " from keepalived.",
       "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. In"
-          + " that directive, add the user name `root` after the path. Without the user name,"
-          + " keepalived 2.2.7 removes the FIFO at a reload and does not create it again."),
+          + " the `vrrp_notify_fifo` directive, add the user name `root` after the path. Without"
+          + " the user name, keepalived 2.2.7 removes the FIFO at a reload and does not create it"
+          + " again."),
   FILES_DIFFER(
       Topic.FILES,
       Severity.DEGRADED,
@@ -878,11 +891,11 @@ public enum WarningCatalogue {
       "Review the conflict copy, then run ssyncdctl files dismiss SET.",
       "A local edit to a file set was [overwritten or rolled"
           + " back](../guides/file-sets.md#displaced-edits), and no published version of the file"
-          + " set contains that edit. The warning appears on every member, and names the affected"
-          + " member, the file, the reason and the path of the saved copy of the edited file (the"
-          + " conflict copy). If the edit only deleted a file or changed its owner or mode, the"
-          + " warning appears but no conflict copy is made. The warning affects neither leadership"
-          + " nor the VIP.",
+          + " set contains that edit. ssyncd saves the edited file as a conflict copy. The warning"
+          + " appears on every member, and names the affected member, the file, the reason why the"
+          + " edit was undone, and the path of the conflict copy. If the edit only deleted a file"
+          + " or changed its owner or mode, the warning appears but no conflict copy is made. The"
+          + " warning affects neither leadership nor the VIP.",
       "Review the conflict copy on the member that the message names. The warning clears when the"
           + " edit is published, or when you run `ssyncdctl files dismiss SET` on any member."),
   FILES_ASIDE(
@@ -892,8 +905,9 @@ public enum WarningCatalogue {
       "This host has conflict copies of local edits",
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
       "This host has conflict copies: locally edited files that ssyncd saved before it overwrote"
-          + " them or rolled them back. Unlike `files-displaced`, this warning also covers copies"
-          + " that remain after `files dismiss` and copies made by release 1.0.0.",
+          + " them or rolled them back. This warning also reports conflict copies that the warning"
+          + " `files-displaced` omits: those that remain after `ssyncdctl files dismiss`, and those"
+          + " made by ssyncd 1.0.0.",
       "Review `.ssyncd/aside/VERSION` below the file set's `path`, and copy any edits that you need"
           + " back into the file set. Delete the directories in `.ssyncd/aside` to clear the"
           + " warning. If the warning `files-displaced` also names these copies, run `ssyncdctl"
@@ -906,8 +920,8 @@ public enum WarningCatalogue {
       "Fix the cause named above. The daemon retries.",
       "A member has not installed the current version of a file set, because its `check` program"
           + " rejects the version, a file's owner is unknown on that host, or its disk is full. The"
-          + " warning also appears if the member's `reload` program failed, or if the first version"
-          + " ever published of the file set was rolled back.",
+          + " warning also appears if the member's `reload` program failed, or if the file set's"
+          + " very first version was published and then rolled back.",
       "Fix the cause that the message names. The daemon retries."),
   FILES_SHRUNK(
       Topic.FILES,
@@ -919,8 +933,8 @@ public enum WarningCatalogue {
           + " another file system is mounted there. ssyncd does not replicate the loss of these"
           + " files to the other members.",
       "Mount or create the directory. `ssyncdctl files restore SET --last-known` brings deleted"
-          + " files back. `ssyncdctl files write SET --force` instead confirms the deletion, and"
-          + " removes the missing files from all members."),
+          + " files back. If you deleted the files on purpose, run `ssyncdctl files write SET"
+          + " --force` to delete them on all members."),
   FILES_ONE_COPY(
       Topic.FILES,
       Severity.DEGRADED,
@@ -956,8 +970,8 @@ public enum WarningCatalogue {
       "A file set's check or reload program cannot be run",
       "Install the program, or check its path. Sessions are not affected.",
       "A file set's `check` or `reload` program cannot be run, so ssyncd cannot install new"
-          + " versions of the file set on this host. The log at startup and `ssyncd --check` report"
-          + " this.",
+          + " versions of the file set on this host. This warning appears in the daemon's log at"
+          + " startup and in the output of `ssyncd --check`.",
       "Install the program, or check its path and permissions."),
   FILES_PLAIN_TEXT(
       Topic.FILES,
@@ -965,8 +979,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Files are replicated without TLS",
       "Create certificates: ssyncd tls init",
-      "Files, including private keys, travel between hosts in plain text. Only the log at startup"
-          + " and `ssyncd --check` report this.",
+      "Files, including private keys, travel between hosts in plain text. This warning appears only"
+          + " in the daemon's log at startup and in the output of `ssyncd --check`.",
       "Set `cluster.tls`. `ssyncd tls init` creates certificates."),
   DATA_NOT_STARTED(
       Topic.DATASETS,
@@ -974,8 +988,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A dataset has not been started",
       "Make the member with the data the leader; run ssyncdctl data start SET.",
-      "A [dataset](../guides/datasets.md) is declared, but its replication has not been started."
-          + " ssyncd does not copy or change its data.",
+      "A [dataset](../guides/datasets.md)  is configured in `data.sets`, but its replication has"
+          + " not been started. ssyncd does not copy or change its data.",
       "On the member that holds the data, run `ssyncdctl switch master`, then `ssyncdctl data start"
           + " SET`."),
   DATA_NOT_LIVE(
@@ -995,8 +1009,8 @@ public enum WarningCatalogue {
       "A replica of a dataset is out of date",
       "Run ssyncdctl status on that member; check data.limit and data.port.",
       "A member's replica of a dataset is missing or out of date, or that member reports a failure."
-          + " A replica is out of date after three `data.every` intervals plus one minute. A"
-          + " failover to that member would lose the newer data.",
+          + " A replica counts as out of date when it lags by more than three `data.every`"
+          + " intervals plus one minute. A failover to that member would lose the newer data.",
       "Run `ssyncdctl status` on that member. Check that the member can reach the leader's"
           + " `data.port`, and that the bandwidth limit `data.limit` exceeds the rate at which"
           + " applications write to the dataset."),
@@ -1008,7 +1022,8 @@ public enum WarningCatalogue {
       "Start that member before its absence exceeds the data.away setting.",
       "An absent member can catch up by an incremental transfer only while the other members keep"
           + " the last dataset snapshot that it received. The other members keep that snapshot for"
-          + " the time set in `data.away`. This time ends within one day or has already ended.",
+          + " the time set in `data.away`. This warning means that the snapshot's retention time"
+          + " ends within one day or has already ended.",
       "Start the absent member before `data.away` has elapsed. If it returns later, it needs a full"
           + " transfer of the dataset."),
   DATA_FULL(
@@ -1022,8 +1037,9 @@ public enum WarningCatalogue {
           + " creating new ones.",
       "Make space in the pool: delete a preserved copy (unreplicated data that ssyncd kept) with"
           + " `ssyncdctl data drop NAME`, or lower `data.keep`. Replication then resumes. Deleting"
-          + " files frees no space while the newest snapshot still contains them. To replace that"
-          + " snapshot, run `data snapshot SET`, then `data pull SET` on each other balancer."),
+          + " files frees no space while the newest snapshot still contains them. To replace the"
+          + " newest snapshot with one that lacks the deleted files, run `data snapshot SET`, then"
+          + " `data pull SET` on each other balancer."),
   DATA_BUSY(
       Topic.DATASETS,
       Severity.DEGRADED,
@@ -1050,8 +1066,8 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "Unreplicated data was kept as a preserved copy",
       "Recover any files you need, then run ssyncdctl data drop NAME.",
-      "A dataset on this host may contain changes that were never replicated. Instead of"
-          + " overwriting them, ssyncd kept that data as a separate, preserved copy.",
+      "A dataset on this host may contain changes that were never replicated. To avoid overwriting"
+          + " those changes, ssyncd saved the data as a separate copy (a preserved copy).",
       "Copy the files that you need from the preserved copy into the writable dataset on the"
           + " leader. `ssyncdctl data drop NAME` destroys the preserved copy and clears the"
           + " warning."),
@@ -1103,8 +1119,8 @@ public enum WarningCatalogue {
       "A member has a loopback address",
       "Use the member's network address, or correct /etc/hosts.",
       "A member's address resolves to loopback, but the cluster spans several hosts. Debian maps a"
-          + " host's own name to 127.0.1.1 in `/etc/hosts`. Only the log at startup and `ssyncd"
-          + " --check` report this.",
+          + " host's own name to 127.0.1.1 in `/etc/hosts`. This warning appears only in the"
+          + " daemon's log at startup and in the output of `ssyncd --check`.",
       "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`."),
   BOUND_TO_LOOPBACK(
       Topic.HOST,
@@ -1122,8 +1138,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A member's host name does not resolve",
       "Use an IP address, or add the name to /etc/hosts.",
-      "A host name in `cluster.members` does not resolve on this host. Only the log at startup and"
-          + " `ssyncd --check` report this.",
+      "A host name in `cluster.members` does not resolve on this host. This warning appears only in"
+          + " the daemon's log at startup and in the output of `ssyncd --check`.",
       "Use an IP address, or add the name to `/etc/hosts`."),
   ADDRESS_NOT_LOCAL(
       Topic.HOST,
@@ -1131,9 +1147,10 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "This member's address is not configured on this host",
       "Check the settings node and cluster.members, and this host's interfaces.",
-      "No network interface has this member's address. The daemon exits with code 75. With"
-          + " `ip_nonlocal_bind`, it runs but is unreachable. Only the log at startup and `ssyncd"
-          + " --check` report this.",
+      "No network interface has this member's address. The daemon exits with code 75. If the sysctl"
+          + " `ip_nonlocal_bind` is on, the daemon keeps running instead, but the other members"
+          + " cannot reach it. This warning appears only in the daemon's log at startup and in the"
+          + " output of `ssyncd --check`.",
       "Check that the key `node` names the member that runs on this host, and that a network"
           + " interface has that member's address."),
   SECTION_NOT_ENABLED(
@@ -1143,8 +1160,9 @@ public enum WarningCatalogue {
       "A configuration section is ignored because it lacks enabled = true",
       "Set enabled = true in that section, or enabled = false to keep it off.",
       "The configuration file has a section such as `nft` or `recent` without the key `enabled`."
-          + " That key defaults to false, so the section has no effect. Only the log at startup,"
-          + " `reload` and `ssyncd --check` report this.",
+          + " That key defaults to false, so the section has no effect. This warning appears only"
+          + " in the daemon's log at startup and in the output of `ssyncdctl reload` and `ssyncd"
+          + " --check`.",
       "Set `enabled = true`. An explicit `enabled = false` silences the warning."),
   FORWARDING_OFF(
       Topic.HOST,
@@ -1153,7 +1171,8 @@ public enum WarningCatalogue {
       "IP forwarding is off",
       "Set the sysctl that the message names to 1, also in /etc/sysctl.d.",
       "An nftables farm has IPv4 or IPv6 DNAT rules, but IP forwarding is off for that address"
-          + " family. Only the log at startup and `ssyncd --check` report this.",
+          + " family. This warning appears only in the daemon's log at startup and in the output of"
+          + " `ssyncd --check`.",
       "Set the sysctl that the message names, and add it to `/etc/sysctl.d`. Ignore the warning if"
           + " no clients use that address family."),
   NOT_CHECKED(
@@ -1163,8 +1182,8 @@ public enum WarningCatalogue {
       "A part of the setup could not be checked",
       "Run ssyncd --check as root, and check the resolver.",
       "ssyncd skipped a check of this host's setup, because a host name did not resolve within 2 s,"
-          + " or the host's addresses or nftables rules could not be read. Only the log at startup"
-          + " and `ssyncd --check` report this.",
+          + " or the host's addresses or nftables rules could not be read. This warning appears"
+          + " only in the daemon's log at startup and in the output of `ssyncd --check`.",
       "Run `ssyncd --check` as root, and check the resolver."),
   DISK_LOW(
       Topic.HOST,
@@ -1182,8 +1201,8 @@ public enum WarningCatalogue {
       "The disk of the Raft log is full",
       "Free up space on the data directory's disk. The member then resumes.",
       "The member has stopped replicating or cannot start, because the disk of the Raft log has"
-          + " less than `cluster.min-free` of free space. The daemon waits, and `status` and"
-          + " `health` exit with code 2.",
+          + " less than `cluster.min-free` of free space. The daemon waits for free space."
+          + " Meanwhile, `status` and `health` exit with code 2.",
       "Free up the amount of disk space that the message names. The member then starts"
           + " automatically."),
   DATA_DIRECTORY_GONE(
@@ -1222,8 +1241,8 @@ public enum WarningCatalogue {
       "A user or group other than root and the daemon's user can change a file that the daemon runs"
           + " or trusts, or a directory above it. The files concerned are hook programs,"
           + " `poundctl`, `conntrack`, configuration files, certificates, and keepalived's track"
-          + " file and notify FIFO. The daemon still works, but does not run a world-writable"
-          + " program. `ssyncd --check` also reports this.",
+          + " file and notify FIFO. The daemon keeps working despite this warning, but refuses to"
+          + " run any program that is world-writable. `ssyncd --check` also reports this.",
       "Run the command in the message. Keep keepalived's track file and notify FIFO in a directory"
           + " that only root can write, not in `/tmp`."),
   HOOK_FAILED(
@@ -1234,14 +1253,15 @@ public enum WarningCatalogue {
       "Read the hook's output in the daemon's log.",
       "A program in `hooks` returned an error, was killed by a signal, timed out or could not be"
           + " started. The warning lasts until the hook succeeds.",
-      "The message names the hook and the cause. The daemon's log has its output."),
+      "The message names the hook and the cause. The daemon's log contains the hook's output."),
   HOOK_SKIPPED(
       Topic.HOST,
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "Hook runs were skipped",
       "Make the hooks faster, or shorten hooks.timeout.",
-      "The oldest hook runs were skipped, because 64 were already queued.",
+      "ssyncd skipped the oldest queued calls of hook programs, because the queue had reached its"
+          + " limit of 64 calls.",
       "Make the hooks faster, or shorten `hooks.timeout`."),
   IMPORT_DISCONNECTED(
       Topic.OLD_PAIR,
@@ -1259,9 +1279,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Legacy backups receive sessions in plain text",
       "Use a private network. Remove the legacy section after the migration.",
-      "ssyncd sends all sessions, including their keys, in plain text to the legacy backups that"
-          + " the `legacy` section allows. Only the log at startup and `ssyncd --check` report"
-          + " this.",
+      "ssyncd sends all sessions, including their keys, in plain text to the legacy backups"
+          + " (standbys that run the C++ ssyncd) that `legacy.allow` admits. This warning appears"
+          + " only in the daemon's log at startup and in the output of `ssyncd --check`.",
       "Keep the backups that run the C++ ssyncd on a private network, and remove the `legacy`"
           + " section after the migration."),
   OLD_BACKUPS_NOT_SERVED(
@@ -1278,8 +1298,8 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Sessions with large ids are not sent to legacy backups",
       "There is no fix: the legacy protocol limits ids to 255.",
-      "Sessions whose service or backend id is above 255 are not sent to legacy backups, because a"
-          + " legacy backup would assign them to the wrong service or backend.",
+      "Sessions whose service or backend id is above 255 are not sent to standbys that run the C++"
+          + " ssyncd, because that program would assign them to the wrong service or backend.",
       "There is no remedy, because the legacy protocol has one byte for an id. These sessions are"
           + " lost in a failover to a backup that runs the C++ ssyncd."),
   OLD_BACKUP_PLACES(
@@ -1288,9 +1308,9 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "Sessions of unknown backends are not sent to legacy backups",
       "Give this host the same pound.cfg as the other members.",
-      "Some sessions are not sent to legacy backups, because the leader's `pound.cfg` lacks their"
-          + " service or backend. The legacy protocol identifies a service or backend by its order"
-          + " in `pound.cfg`, not by name.",
+      "Some sessions are not sent to standbys that run the C++ ssyncd, because the leader's"
+          + " `pound.cfg` lacks their service or backend. The legacy protocol identifies a service"
+          + " or backend by its order in `pound.cfg`, not by name.",
       "Make `pound.cfg` the same on all members, and restart each Pound whose file changed."
           + " If you change nothing, the warning clears when the unsent sessions expire."),
   OLD_BACKUP_SERVICES(
@@ -1299,10 +1319,11 @@ public enum WarningCatalogue {
       Privacy.PRIVATE,
       "A legacy backup stores the sessions of only one service per listener",
       "Avoid moving the VIP to that legacy backup, which lacks sessions.",
-      "A Pound listener has sessions in several services, but a legacy backup stores the sessions"
-          + " of only one service per listener. The sessions of the listener's other services are"
-          + " lost if that backup takes over.",
-      "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to that backup."),
+      "A Pound listener has sessions in several services, but a standby that runs the C++ ssyncd"
+          + " stores the sessions of only one service per listener. The sessions of the listener's"
+          + " other services are lost if that standby takes over.",
+      "There is no fix for this defect of the C++ ssyncd. Avoid moving the VIP to a standby that"
+          + " runs the C++ ssyncd."),
   LEGACY_SOCKET(
       Topic.OLD_PAIR,
       Severity.DEGRADED,

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 public enum WarningField {
   MEMBER(
       "member",
-      "The member that the warning is about. For a warning about the whole cluster, the member that"
-          + " reports it."),
+      "The member that the warning is about. If the warning is about the whole cluster, this field"
+          + " names the member that reports it."),
   SUBJECT(
       "subject",
       "The component that the warning is about: `http FARM` (a Pound farm), `recent` (the xt_recent"
@@ -25,8 +25,8 @@ public enum WarningField {
   PID("pid", "The ID of the process that holds Pound's session socket."),
   MONITOR(
       "monitor",
-      "`true` if a monitor process restarts Pound's worker, `false` if there is none. Absent if"
-          + " unknown."),
+      "`true` if Pound has a monitor (parent) process that restarts its worker process, `false` if"
+          + " Pound has no monitor process. Absent if unknown."),
   LAST_KNOWN(
       "lastKnown",
       "`true` if this member has a local copy of the replicated sessions, which `ssyncdctl write"

@@ -27,13 +27,14 @@ public final class WarningsPage {
       |---|---|
       | notice | A notice does not change the exit code. |
       | degraded | The exit code is 1, or 2 if the cluster has no quorum. |
-      | critical | The exit code is the same as for degraded. |
+      | critical | As for a degraded warning, the exit code is 1, or 2 if the cluster has no quorum. |
 
       A critical warning means that the member replicates nothing. The status page shows such a warning in red.
 
-      The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public below. A private
-      message could identify a client or a security weakness, so the status page replaces it with a generic title, the member's
-      name and the affected component (such as a farm). A plug-in's warning whose code is not listed here has the severity degraded and is private.
+      The [status page](../operations/status-page.md) has no password, so it shows only the messages that are marked public
+      below. A message marked private could identify a client or reveal a security weakness. In its place, the status page
+      shows a generic title, the member's name and the affected component (such as a farm). If a plug-in raises a warning with
+      a code that is not listed here, ssyncd treats the warning as degraded and private.
 
       ## Fields
 
