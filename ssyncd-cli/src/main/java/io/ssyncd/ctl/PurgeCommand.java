@@ -131,7 +131,7 @@ final class PurgeCommand implements Callable<Integer> {
     line(
         out,
         members.path("open"),
-        "NOT YET erased from disk on these members (purge again to confirm): ");
+        "NOT YET erased from disk on these members (rerun purge to check again): ");
     line(
         out,
         members.path("away"),

@@ -28,7 +28,7 @@ class PurgeTextTest {
         .isEqualTo(
             "purged 0 records\n"
                 + "Erased from disk on: lb1\n"
-                + "NOT YET erased from disk on these members (purge again to confirm): lb2\n"
+                + "NOT YET erased from disk on these members (rerun purge to check again): lb2\n"
                 + "NOT ERASED on these unreachable members (purge again when they return): lb3\n");
   }
 

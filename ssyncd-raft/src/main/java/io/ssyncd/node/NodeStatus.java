@@ -2,6 +2,7 @@ package io.ssyncd.node;
 
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.SortedMap;
@@ -245,4 +246,22 @@ public record NodeStatus(
    * @param overflows how often the bound was hit
    */
   public record QueueStatus(String name, long depth, long bound, long overflows) {}
+
+  /**
+   * Facts about a member's daemon, as one member sees them. They supplement {@link MemberStatus}.
+   *
+   * @param name the member's name
+   * @param holdsVip whether the member is reachable and reports that its host holds the VIP
+   * @param sinceLastContact the time since its last response; null for the observing member, and
+   *     for a member that has not responded since the observing member started
+   * @param version the release that it last reported; null for release 1.0.0 and earlier, which
+   *     report none
+   * @param uptime the time since it started, by its wall clock; null if it is unreachable
+   */
+  public record MemberDetails(
+      String name,
+      boolean holdsVip,
+      @Nullable Duration sinceLastContact,
+      @Nullable String version,
+      @Nullable Duration uptime) {}
 }

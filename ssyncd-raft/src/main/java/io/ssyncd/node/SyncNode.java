@@ -404,7 +404,7 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /** Returns the VIP, last contact, version and uptime of each member. Never blocks. */
-  public List<MemberDetails> memberDetails() {
+  public List<NodeStatus.MemberDetails> memberDetails() {
     return running().members.details();
   }
 

@@ -71,7 +71,7 @@ public final class SetsCollector implements MultiCollector {
                             Labels.of("reason", count.getKey().substring(REFUSED.length())))))
         .counter(
             "ssyncd_files_published",
-            "File set versions that this member published and that the members put into use.",
+            "File set versions that this member published and that went live.",
             one(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",

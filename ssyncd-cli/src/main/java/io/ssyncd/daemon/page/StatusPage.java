@@ -120,8 +120,8 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
           exchange,
           HttpURLConnection.HTTP_FORBIDDEN,
           text(
-              "The status page accepts only an IP address, a host name without a dot, or the host"
-                  + " in metrics.listen in its URL. Open http://"
+              "The host in the status page's URL must be an IP address, a name without a dot, or"
+                  + " the host from metrics.listen. Open http://"
                   + literal(here)
                   + "/ instead"));
     }

@@ -110,8 +110,8 @@ public final class UpgradeGate implements Proposer.Gate {
             Kind.isCode(form)
                 ? Kind.ofCode(form).word()
                     + " records cannot be replicated until every member supports them"
-                : "This operation requires every member to run this release with the same"
-                    + " configuration sections";
+                : "This operation requires every member to run this release. For file sets and"
+                      + " datasets, every ssyncd.conf also needs a files or data section";
         throw new LogUnavailableException(
             why + ". Waiting for: " + String.join(", ", members.notReading(form)) + ".");
       }

@@ -320,7 +320,11 @@ public final class PoundSink implements SessionSink {
       List<String> changed =
           order.dryRun() ? maintenance.get().planned(farm) : maintenance.get().bringAbout(farm);
       if (!changed.isEmpty()) {
-        String text = "Changes to match the leader's Pound: " + String.join(", ", changed) + ".";
+        String text =
+            (order.dryRun() ? "ssyncd would apply" : "ssyncd applied")
+                + " these changes from the leader's Pound: "
+                + String.join(", ", changed)
+                + ".";
         log.info("{}: {}", feed, text);
         tally.note(text);
       }

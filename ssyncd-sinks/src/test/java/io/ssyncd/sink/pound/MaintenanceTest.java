@@ -98,8 +98,8 @@ class MaintenanceTest extends PoundFixture {
     assertThat(standby.maintenance()).as("remembered on disk").contains(told);
     assertThat(standby.sink().write(order(true)).get(0).notes())
         .containsExactly(
-            "Changes to match the leader's Pound: disable port 1 s0, disable port 1 s0"
-                + " 10.1.1.2:80.");
+            "ssyncd would apply these changes from the leader's Pound: disable port 1 s0, disable"
+                + " port 1 s0 10.1.1.2:80.");
     assertThat(commands()).as("of a dry run").isEmpty();
     ScopeReport report = write(standby);
     assertThat(report.notes()).singleElement().asString().contains("disabled port 1 s0");
