@@ -62,6 +62,8 @@ final class Edits {
         && !digest.equals(refused)
         && System.nanoTime() - againNanos >= 0) {
       underWay = true;
+      // The outcome replaces the warning. An older refusal must not suppress an edit without one.
+      refused = null;
       CompletableFuture<SetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> published(digest, version, error));
       publishing.publishScanned(done);

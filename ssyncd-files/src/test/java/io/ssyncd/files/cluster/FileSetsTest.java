@@ -332,6 +332,32 @@ class FileSetsTest {
     awaitThat("it is there", () -> "whole".equals(cluster.host("a").live().get("index")));
   }
 
+  /** The member is edited so quickly that it never sees its files equal to the live version. */
+  @Test
+  void publishesARefusedEditAgainAfterAnotherEdit() throws Exception {
+    begin(true, "a", "b");
+    cluster.publish("a", "index", "hello");
+    cluster.awaitEqual(List.of("a", "b"));
+    FakeHost author = cluster.host("a");
+    cluster.host("b").outdated("wanted");
+    author.edit("index", "wanted");
+    awaitThat("the edit is refused", () -> warnings("a").contains("files-unpublished"));
+
+    // While b is locked, the second edit cannot go live before a has become unsettled.
+    synchronized (cluster.host("b")) {
+      cluster.host("b").outdated("");
+      int versions = cluster.sets("a").history(SET).size();
+      author.edit("index", "other");
+      awaitThat("it is proposed", () -> cluster.sets("a").history(SET).size() > versions);
+      author.copying(true);
+    }
+    awaitThat("it is live", () -> "other".equals(cluster.host("b").service().get("index")));
+    author.edit("index", "wanted");
+    author.copying(false);
+
+    awaitThat("it is published", () -> "wanted".equals(cluster.host("b").live().get("index")));
+  }
+
   /** Else what one leaves out already would be deleted on the others. */
   @Test
   void nobodyPublishesWhileMembersLeaveOutOtherFiles() throws Exception {
