@@ -488,12 +488,11 @@ public enum WarningCatalogue {
       Privacy.PUBLIC,
       "A standby's Pound is not up to date",
       "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
-      "The standby sync, which continuously writes replicated sessions to a follower's Pound"
-          + " (`http.materialise`), is paused or incomplete. With `http.adopt = never`, the sync"
-          + " pauses while that Pound has traffic or this host holds the VIP. The sync also pauses"
-          + " briefly after this member loses leadership, unless ssyncd knows which host holds the"
-          + " VIP. The sync is incomplete just after the daemon or Pound has started. A failover to"
-          + " this member would be delayed until the missing sessions are written to its Pound.",
+      "This follower's Pound lacks some replicated sessions, so a failover to it would be delayed."
+          + " This is normal just after the daemon or Pound has started. With `http.adopt = never`,"
+          + " it also happens while this host receives client traffic or holds the VIP, because"
+          + " ssyncd then does not write to its Pound. If ssyncd cannot detect the VIP, it assumes"
+          + " that a former leader still receives traffic for a few seconds.",
       "Move the VIP to the leader, or leadership to the VIP holder. The standby sync resumes 5 s"
           + " after this Pound's last client traffic, or 5 s after this member lost leadership. If"
           + " this member's daemon or Pound has just started, wait for the warning to clear before"
@@ -1300,8 +1299,8 @@ public enum WarningCatalogue {
       "There is no fix: the legacy protocol limits ids to 255.",
       "Sessions whose service or backend id is above 255 are not sent to standbys that run the C++"
           + " ssyncd, because that program would assign them to the wrong service or backend.",
-      "There is no remedy, because the legacy protocol has one byte for an id. These sessions are"
-          + " lost in a failover to a backup that runs the C++ ssyncd."),
+      "There is no fix, because the C++ ssyncd's protocol limits service and backend ids to 255. A"
+          + " failover to a host that runs the C++ ssyncd loses the sessions with larger ids."),
   OLD_BACKUP_PLACES(
       Topic.OLD_PAIR,
       Severity.DEGRADED,
