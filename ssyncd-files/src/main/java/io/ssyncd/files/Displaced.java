@@ -23,12 +23,12 @@ public record Displaced(
 
   /** Why a switch replaces local content. The names are stored on disk. */
   public enum Cause {
-    CONFLICT("version %d changed the same path"),
+    CONFLICT("version %d of the file set changed the same path"),
     ROLLED_BACK("the file set was rolled back to version %d"),
     FIRST_VERSION("the file existed before this member first received the file set (version %d)"),
     EMPTIED("most files were missing, so the directory was refilled with version %d"),
-    REPLACED("the command files restore or files write --from replaced it with version %d"),
-    LAST_KNOWN("the command files restore --last-known replaced it with version %d"),
+    REPLACED("ssyncdctl files restore or ssyncdctl files write --from installed version %d"),
+    LAST_KNOWN("ssyncdctl files restore --last-known installed version %d"),
     CHECK_FAILED("the local edits did not pass the check command together with version %d"),
     RELOAD_FAILED("the service could not reload version %d together with the local edits"),
     INTERRUPTED("ssyncd found the edit while resuming the interrupted installation of version %d"),

@@ -58,7 +58,7 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
                 subjects.put(
                     subject,
                     Readiness.unavailable(
-                        "the member could not serve this data after a failover")));
+                        "the member would be unable to serve this data after a failover")));
     return subjects;
   }
 

@@ -77,7 +77,7 @@ public record WriteOrder(
 
     /** Why it fell, as the end of a sentence; asked once it does not hold. */
     default String why() {
-      return "the operation that requested the write has ended";
+      return "the operation that requested the write is no longer running";
     }
   }
 }

@@ -63,7 +63,9 @@ final class Answers {
             set.dismiss()
                 .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
         case STATES ->
-            throw new IllegalStateException("a request for member states must be handled earlier");
+            throw new IllegalStateException(
+                "internal error: a request for member states reached the handler for a single file"
+                    + " set");
       };
     } catch (IOException | RuntimeException e) {
       return CompletableFuture.failedFuture(e);

@@ -162,8 +162,8 @@ final class LeaderLoop {
     proposing.remove(name);
     if (error != null) {
       log.warn(
-          "File set {}: the leader could not confirm that a step of a version's rollout was"
-              + " committed: {}",
+          "File set {}: the leader could not confirm that the Raft log entry for a version's next"
+              + " rollout step was committed: {}",
           name,
           Shared.reason(error));
     }

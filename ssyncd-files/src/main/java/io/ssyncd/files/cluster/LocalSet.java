@@ -279,8 +279,8 @@ final class LocalSet implements AutoCloseable {
       tree.observe();
     } catch (IOException | RefusedException e) {
       log.debug(
-          "File set {}: cannot read files that are still changing. The next scan reports the"
-              + " cause.",
+          "File set {}: cannot read the files while they are changing. If the error persists, the"
+              + " next scan reports it.",
           name,
           e);
     }

@@ -162,8 +162,8 @@ final class MemberSteps {
         ? ""
         : "version "
             + live.number()
-            + " failed to reload, but there is no earlier version to roll back to. Its files stay"
-            + " in place, and the files that they replaced are in "
+            + " failed to reload, but there is no earlier version to roll back to. The new files"
+            + " stay in place. The previous files are in "
             + tree.set().path().resolve(".ssyncd/aside");
   }
 

@@ -140,7 +140,7 @@ abstract class OperatorSets implements FileSets {
       return CompletableFuture.completedFuture(version);
     }
     String outcome =
-        dryRun ? "a new version would go live" : "version " + version.number() + " is live";
+        dryRun ? "a new version would be installed" : "version " + version.number() + " is live";
     return CompletableFuture.failedFuture(
         Withheld.refusal(outcome + ", but without some files: ", omitted));
   }

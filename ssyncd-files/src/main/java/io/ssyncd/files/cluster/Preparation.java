@@ -79,7 +79,7 @@ final class Preparation {
           && proposals.isWithdrawn(shared.table().of(name), version)) {
         throw new RefusedException(
             RefusedException.Reason.CONFLICT,
-            "the command files restore --last-known cancelled this version before it was"
+            "ssyncdctl files restore --last-known cancelled this version before it was"
                 + " installed");
       }
       stage(number, shared.contents().adding(() -> fetch(version, keepOutgoing)));

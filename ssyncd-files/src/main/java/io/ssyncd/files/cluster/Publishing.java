@@ -228,7 +228,7 @@ final class Publishing {
           first.author()
               + " published version "
               + first.number()
-              + " first. Try again when that version is live");
+              + " first. Try again after that version is installed");
     }
     waiting.add(new Waiting(first.number(), again, done));
   }

@@ -94,7 +94,8 @@ final class SetReadiness {
     }
     return state.whole() || state.digest() == null
         ? Readiness.READY
-        : Readiness.notReady("some local files are not replicated; sessions are not affected")
+        : Readiness.notReady(
+                "some local files are not replicated; session replication is not affected")
             .asDeliberate();
   }
 }

@@ -340,8 +340,8 @@ public final class DiskTree implements LocalTree {
         }
         if (checks == MAX_CHECKS) {
           log.warn(
-              "File set {}: files changed during every run of the check command. The service"
-                  + " reloads them without a final check.",
+              "File set {}: the files changed each time the check command ran, so the service is"
+                  + " reloaded with files that may be unchecked.",
               set.name());
           return;
         }

@@ -168,7 +168,8 @@ public final class OperatorWrites {
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
-      draft.error(scope.kind(), scope + " does not belong to the requested record kinds");
+      draft.error(
+          scope.kind(), scope + " is not one of the record kinds that the command selected");
       return List.of();
     }
     List<Kind> order = config.promotion().write();

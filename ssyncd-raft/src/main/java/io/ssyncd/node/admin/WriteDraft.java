@@ -65,8 +65,8 @@ final class WriteDraft {
   boolean isAnythingKnown() {
     if (table.appliedIndex() == 0) {
       error(
-          "no records were written, because this member has no snapshot and has had no quorum since"
-              + " it started");
+          "no records were written, because the local replica is empty: this member has no snapshot"
+              + " and has had no quorum since it started");
       return false;
     }
     if (isBehind()) {
@@ -125,11 +125,12 @@ final class WriteDraft {
   WriteReport end(boolean wrote) {
     if (table.epoch() != epoch) {
       notes.add(
-          "A new leader epoch ("
+          "A leader took over during this write (new leader epoch "
               + table.epoch()
-              + ") began during this write, which used the state of epoch "
+              + ", previously "
               + epoch
-              + ". Repeat ssyncdctl write to include later changes.");
+              + "), so the written records may be out of date. Repeat ssyncdctl write to include"
+              + " later changes.");
     }
     if (!wrote) {
       boolean refused = refusedWhileIngesting && !failed;

@@ -142,9 +142,8 @@ public final class RecordsClock {
     if (known && Math.abs(now - aheadOfSteadyMs) >= HostClock.LEAST_JUMP.toMillis() && !wasSet) {
       wasSet = true;
       log.warn(
-          "The clock of leader {} jumped by {} ms. Until another member becomes leader, this host"
-              + " does not adjust the timestamps of xt_recent and nftables records for the offset"
-              + " between the leader's clock and its own.",
+          "The clock of leader {} jumped by {} ms. This host stops correcting xt_recent and"
+              + " nftables timestamps for the clock offset until another member becomes leader.",
           collector,
           now - aheadOfSteadyMs);
     }

@@ -219,7 +219,7 @@ final class Comparison {
             member
                 + (status == Answers.WAIT
                     ? " did not catch up with the Raft log in time for the comparison."
-                    : " has discarded this comparison. Run the command again."));
+                    : " no longer holds the data for this comparison. Run the command again."));
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MS);
     }

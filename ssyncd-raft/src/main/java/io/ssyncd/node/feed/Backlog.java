@@ -166,7 +166,10 @@ final class Backlog {
     }
     excessSinceNanos = since;
     return nowNanos - since >= GRACE_PERIOD.toNanos()
-        ? Readiness.catchingUp("the standby sync is behind the replicated state", records, estimate)
+        ? Readiness.catchingUp(
+            "the standby sync has not yet written all replicated records to Pound or the kernel",
+            records,
+            estimate)
         : Readiness.READY;
   }
 }

@@ -97,8 +97,8 @@ public final class FeedReadiness {
               ? Readiness.READY
               : deliberate(
                   Impact.STATE_LOST,
-                  "promotion.write excludes this record kind, so a failover would not restore its"
-                      + " records",
+                  "the promotion.write setting excludes this record kind, so a failover would not"
+                      + " restore its records",
                   records);
       return omitted.worse(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
     }

@@ -327,6 +327,6 @@ public final class Feeds implements HostRecords {
                 + MAX_FEEDS
                 + " farms and record kinds. "
                 + over
-                + " more are not replicated.");
+                + " more exceed that limit and are not replicated.");
   }
 }

@@ -182,7 +182,7 @@ public final class FollowerWrites implements TableListener {
     // Where the address is known to be elsewhere its clients are, too.
     boolean led = ledUntil != null && nowNanos - ledUntil < QUIET.toNanos();
     return led && where.here()
-        ? "this member was the leader a moment ago and may still receive traffic"
+        ? "this member was the leader a moment ago and may still receive client traffic"
         : null;
   }
 

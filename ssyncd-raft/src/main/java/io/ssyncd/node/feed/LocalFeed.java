@@ -284,7 +284,7 @@ public final class LocalFeed {
           "{}: The daemon could not start reading local changes, so they are not replicated.",
           feed,
           e);
-      health.failed(this, "reading local changes could not be started: " + e);
+      health.failed(this, "the daemon could not start reading local changes: " + e);
       stopSource();
     }
     return ingesting;

@@ -276,19 +276,23 @@ public final class Ingest {
           stop(
               "batch "
                   + now.sequence()
-                  + " of epoch "
+                  + " of this leader's changes (epoch "
                   + leaderTerm.epoch()
-                  + " was written by another member");
+                  + ") had already been committed by another member");
         }
       }
-      case STALE_EPOCH -> stop("a newer promotion superseded epoch " + leaderTerm.epoch());
+      case STALE_EPOCH ->
+          stop(
+              "a leader has taken over since this member's promotion (epoch "
+                  + leaderTerm.epoch()
+                  + ")");
       case GAP ->
           stop(
               "batch "
                   + now.sequence()
-                  + " of epoch "
+                  + " of this leader's changes (epoch "
                   + leaderTerm.epoch()
-                  + " was committed out of sequence");
+                  + ") was committed out of sequence");
       default -> stop("batch " + now.sequence() + " could not be decoded, which is a bug");
     }
   }

@@ -151,7 +151,7 @@ public final class Promotion {
     leaderTerm = now;
     gate.begin();
     verified = false;
-    to(NodeState.ELECTED, "Starting the promotion for term " + term + ".");
+    to(NodeState.ELECTED, "Starting the promotion of this member to leader for term " + term + ".");
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.request()));
     var unused =
         proposer
@@ -211,7 +211,7 @@ public final class Promotion {
     now.opened(index);
     to(NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
     feeds = parts.feeds(now, this);
-    to(NodeState.WRITING, "Restoring the replicated records on this host.");
+    to(NodeState.WRITING, "Restoring the replicated records to Pound and the kernel on this host.");
     advance();
   }
 
@@ -245,8 +245,8 @@ public final class Promotion {
   void broken(LeaderTerm which, String why) {
     if (which == leaderTerm) {
       log.warn(
-          "This leader's epoch {} ended unexpectedly, so it repeats the steps of a newly elected"
-              + " leader. Cause: {}.",
+          "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
+              + " newly elected. Cause: {}.",
           which.epoch(),
           why);
       superseded(why);

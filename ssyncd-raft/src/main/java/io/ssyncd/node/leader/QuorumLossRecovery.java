@@ -140,8 +140,8 @@ public final class QuorumLossRecovery {
       served = true;
       first = true;
       log.info(
-          "The replicated state is empty and this member receives the traffic, so it will request"
-              + " leadership to replicate its local sessions.");
+          "This member receives client traffic, but the cluster holds no sessions yet. It will"
+              + " request leadership to replicate its local sessions.");
     }
   }
 
@@ -260,7 +260,7 @@ public final class QuorumLossRecovery {
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
     } else if (backFor >= GIVE_UP.toNanos()) {
-      settled("it did not become leader before the timeout");
+      settled("this member did not become leader before the timeout");
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");

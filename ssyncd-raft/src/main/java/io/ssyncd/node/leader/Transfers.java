@@ -234,7 +234,7 @@ public final class Transfers {
     warnOfDeaf(leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !handingOn && now - notBefore >= 0) {
       log.warn(
-          "This leader is not ready to serve clients ({}). {} is better prepared.",
+          "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
           readiness.describe(),
           successor);
       handOn(successor, policy.handoverStarted(), askPause.next());

@@ -132,7 +132,7 @@ public final class NodeEnd {
               var unused = parts.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
     if (!await(closed, CLOSE)) {
-      log.warn("Replication of some farms or tables did not stop cleanly during shutdown.");
+      log.warn("Replication of some farms or kernel tables did not stop cleanly during shutdown.");
     }
   }
 

@@ -75,7 +75,9 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
         (name, problem) -> {
           if (name.equals(VIP)) {
             subjects.put(
-                MemberReadiness.VIP, Readiness.unavailable("keepalived would not take the VIP"));
+                MemberReadiness.VIP,
+                Readiness.unavailable(
+                    "keepalived on this member would not take the VIP in a failover"));
           } else if (name.equals(MAINTENANCE)) {
             subjects.put(
                 MemberReadiness.MAINTENANCE,
@@ -83,7 +85,8 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
           } else if (name.startsWith(OTHER_PREFIX)) {
             subjects.put(
                 name.substring(OTHER_PREFIX.length()),
-                Readiness.unavailable("the member could not serve this data after a failover"));
+                Readiness.unavailable(
+                    "the member would be unable to serve this data after a failover"));
           } else {
             subjects.put(FARM_PREFIX + name, ofFarm(problem));
           }

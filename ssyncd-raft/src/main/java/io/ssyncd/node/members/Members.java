@@ -210,7 +210,7 @@ public final class Members {
     }
     Readiness late =
         Readiness.catchingUp(
-            "the member applies the Raft log " + lagMs + " ms after the leader",
+            "the member applies the Raft log " + lagMs + " ms later than the leader does",
             0,
             Duration.ofMillis(lagMs));
     return its.with(MemberReadiness.DAEMON, its.get(MemberReadiness.DAEMON).worse(late));

@@ -66,8 +66,8 @@ final class FeedQueue implements Standby.Queue {
   private void warnUnless(boolean queued) {
     if (!queued && overflowing.compareAndSet(false, true)) {
       log.warn(
-          "{}: The queue of sessions to forward to the leader is full. Sessions that do not fit are"
-              + " not replicated until their client sends another request or this member becomes"
+          "{}: The queue of sessions to forward to the leader is full. Further sessions are not"
+              + " replicated until their client sends another request or this member becomes"
               + " leader.",
           local.feed());
     }

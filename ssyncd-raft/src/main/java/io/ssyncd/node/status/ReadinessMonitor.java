@@ -178,7 +178,7 @@ public final class ReadinessMonitor {
     }
     return inputs.raft().status().quorum()
         ? Readiness.READY
-        : Readiness.unavailable("the member has no contact with a leader that has a quorum");
+        : Readiness.unavailable("the member cannot reach a leader, or the leader has no quorum");
   }
 
   /** Reports sessions of a standby that have not reached the leader's proxy or kernel yet. */

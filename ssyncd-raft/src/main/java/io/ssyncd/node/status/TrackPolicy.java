@@ -89,7 +89,8 @@ public final class TrackPolicy {
     boolean waited = aloneSince != null && nowNanos - aloneSince >= deadline.toNanos();
     return waited
         ? new Told(
-            TrackFile.NOT_READY, "there has been no quorum for longer than promotion.deadline")
+            TrackFile.NOT_READY,
+            "the quorum has been lost for longer than the promotion.deadline setting allows")
         : notReady(
             alone
                 ? "there is no quorum, and no records were restored from the local replica"
@@ -139,7 +140,8 @@ public final class TrackPolicy {
       return new Told(TrackFile.OUTDONE, "another member can serve more clients; " + problems);
     }
     return rank == Rank.BEHIND && told.value() == TrackFile.NOT_READY
-        ? new Told(TrackFile.BEHIND, "another member is better prepared; " + problems)
+        ? new Told(
+            TrackFile.BEHIND, "another member is better prepared to serve clients; " + problems)
         : told;
   }
 

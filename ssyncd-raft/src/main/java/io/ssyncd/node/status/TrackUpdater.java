@@ -177,7 +177,9 @@ public final class TrackUpdater {
     if (drawsVip && !outOfService.is()) {
       now = duringHandover(now, view, nanos);
       if (now.value() == TrackFile.KEEP_AWAY && traffic.isFaulted()) {
-        now = new TrackPolicy.Told(TrackFile.OUTDONE, "waiting for keepalived to leave FAULT");
+        now =
+            new TrackPolicy.Told(
+                TrackFile.OUTDONE, "this member is waiting for keepalived to leave FAULT state");
       }
     } else {
       holding = false;
@@ -211,8 +213,8 @@ public final class TrackUpdater {
       if (leadershipReturn.isPending(view, vip)) {
         return new TrackPolicy.Told(
             TrackFile.STANDING_BY,
-            "this member was just elected, but does not take the VIP yet because the VIP holder may"
-                + " still be healthy");
+            "this member was just elected, but does not take the VIP yet because the current VIP"
+                + " holder may still be healthy");
       }
       hold.serving();
       return own;
@@ -221,7 +223,8 @@ public final class TrackUpdater {
         vip.holds() ? VipHold.Vip.HERE : vip.here() ? VipHold.Vip.UNKNOWN : VipHold.Vip.ELSEWHERE;
     holding = hold.keeps(where, !transfers.isOutdone(), isSuccessorPromoted(), nanos);
     return holding
-        ? new TrackPolicy.Told(TrackFile.DEGRADED, "keeping the VIP until the next leader takes it")
+        ? new TrackPolicy.Told(
+            TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")
         : own;
   }
 
@@ -276,7 +279,7 @@ public final class TrackUpdater {
       return null;
     }
     if (members.anyServedAlone()) {
-      return "the member that receives the traffic must become leader first to replicate its"
+      return "another member has served clients and must become leader first to replicate its"
                  + " sessions";
     }
     List<String> silent = members.neverHeard();
@@ -296,8 +299,8 @@ public final class TrackUpdater {
     }
     return traffic.vip().isKnown() || !table.counts().isEmpty()
         ? null
-        : "the replicated state is empty, and the serving member is unknown because promotion.vip"
-            + " is not set";
+        : "the replicated state is empty, and this member cannot tell which member serves clients"
+              + " because promotion.vip is not set";
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */

@@ -154,7 +154,7 @@ final class NotifyFifo implements AutoCloseable {
       lines.accept(bytes.flip());
       bytes.clear();
     }
-    throw new IOException("the file ended unexpectedly, so it is not a FIFO");
+    throw new IOException("reading returned end-of-file, so the path is not a FIFO");
   }
 
   /** What tells the file from any other; null if it is not there. */
