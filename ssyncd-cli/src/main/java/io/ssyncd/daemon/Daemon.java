@@ -214,7 +214,8 @@ final class Daemon {
     metrics = metrics(node, hooks, legacy, parts);
     if (metrics == null && settings.metrics().isPresent()) {
       throw new IOException(
-          "the metrics server cannot listen on that address; see the daemon's log");
+          "the metrics server cannot listen on the address in metrics.listen; see the daemon's"
+              + " log");
     }
   }
 

@@ -51,8 +51,8 @@ import picocli.CommandLine.Spec;
     },
     commandListHeading = "%nCommands:%n",
     description = {
-      "Replicates sticky sessions, file sets and datasets between load balancers, so that they"
-          + " survive a failover.",
+      "Replicates sticky sessions, directories and ZFS or btrfs datasets between load balancers, so"
+          + " that they survive a failover.",
       ""
     },
     footer = {

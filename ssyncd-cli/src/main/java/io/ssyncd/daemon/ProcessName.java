@@ -76,9 +76,9 @@ public final class ProcessName {
           .start();
     } catch (IOException e) {
       log.warn(
-          "keepalived may not notice that ssyncd has started: Linux {} does not report the process"
-              + " name change, and the helper process that works around this failed to start."
-              + " Reload keepalived if it uses vrrp_track_process.",
+          "If keepalived uses vrrp_track_process, reload keepalived, or it may not notice that"
+              + " ssyncd has started. Linux {} does not notify keepalived when ssyncd sets its"
+              + " process name, and ssyncd's helper process for such kernels failed to start.",
           kernel,
           e);
       return null;

@@ -221,8 +221,9 @@ final class TlsCommand implements Callable<Integer> {
             + "   do not copy; keep it secret, because it can certify new members");
     toldOfMembers(out, names);
     out.println();
-    out.println("Copy the files to /etc/ssyncd on each member. Only the daemon may read the key.");
-    out.println("Put this block in the cluster section of every ssyncd.conf, as in the examples:");
+    out.println("Copy the files to /etc/ssyncd on each member.");
+    out.println("Make each key file readable only by the daemon's user.");
+    out.println("Put this block in the cluster section of every ssyncd.conf:");
     out.println();
     out.println("    tls {");
     out.println("      certificate = /etc/ssyncd/${ssyncd.node}.crt");

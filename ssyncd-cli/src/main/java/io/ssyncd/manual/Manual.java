@@ -20,7 +20,7 @@ public final class Manual {
   private static final List<String> ENVIRONMENT =
       List.of(
           "SSYNCD_SOCKET",
-          "The daemon's control socket, unless --socket is given.",
+          "The path of the daemon's control socket. --socket overrides this variable.",
           "NO_COLOR",
           "If this variable is set, output is not coloured. Output that does not go to a terminal"
               + " is never coloured.",

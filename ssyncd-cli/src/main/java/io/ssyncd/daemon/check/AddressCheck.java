@@ -74,7 +74,7 @@ final class AddressCheck {
                   describe(at, result),
                   self
                       ? "members on other hosts cannot reach it"
-                      : "this member would look for it on this host"));
+                      : "connections to that member would never leave this host"));
     }
     return self ? checkLocal(result.address().get()) : Optional.empty();
   }
@@ -90,7 +90,7 @@ final class AddressCheck {
       return warning(
           WarningCatalogue.ADDRESS_NOT_LOCAL,
           log.member(),
-          "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check node and cluster.members."
+          "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node and cluster.members."
               .formatted(ownAddress(), log.member()));
     } catch (SocketException e) {
       return warning(

@@ -264,8 +264,8 @@ public final class ControlSocket implements AutoCloseable {
     }
     if (cut > 0) {
       log.warn(
-          "Disconnected {} control clients that sent no complete request within {} s or read no"
-              + " response for {} s.",
+          "Disconnected {} stalled clients from the control socket. Each had either sent no"
+              + " complete request within {} s, or stopped reading its response for {} s.",
           cut,
           requestPatience.toSeconds(),
           patience.toSeconds());

@@ -59,7 +59,7 @@ final class DrainVerb implements Verb {
         why ->
             log.warn("A safety check failed, but the drain continues because of --force: {}", why));
     log.info(
-        "Drain complete; the daemon is stopping. Member that now serves clients: {}.",
+        "Drain complete; the daemon is stopping. The member that took over is: {}.",
         successor == null ? "none" : successor);
     try {
       reply.result(

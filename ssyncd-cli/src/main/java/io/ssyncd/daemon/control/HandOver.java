@@ -118,11 +118,16 @@ final class HandOver {
       }
       String now =
           leader
-              .map(one -> one.name() + " is the leader, but is still in state " + one.state())
+              .map(
+                  one ->
+                      one.name()
+                          + " is the leader, but has not finished taking over and is still in state"
+                          + " "
+                          + one.state())
               .orElse(
                   Objects.equals(status.leader(), status.node())
-                      ? "this member is the leader again, because it still receives the traffic;"
-                          + " move the VIP first"
+                      ? "leadership returned to this member, because it still receives the client"
+                            + " traffic; move the VIP first"
                       : "no leader has been elected");
       if (System.nanoTime() - deadline >= 0) {
         throw new LogUnavailableException(

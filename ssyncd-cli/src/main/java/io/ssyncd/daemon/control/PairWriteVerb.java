@@ -88,8 +88,8 @@ final class PairWriteVerb implements Verb {
             dry,
             Result.OK,
             List.of(),
-            "nothing was written, because the local Pound is the source of the replicated sessions"
-                + " and already has every session")
+            "nothing was written, because the local Pound already has every session; the sessions"
+                + " are replicated from this Pound")
         : refused;
   }
 

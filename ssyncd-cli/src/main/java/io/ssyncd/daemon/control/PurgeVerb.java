@@ -42,8 +42,8 @@ final class PurgeVerb implements Verb {
           Exit.NOT_FOUND,
           "no session has the name "
               + key
-              + "; the hidden-... names that stand for secret keys change when the daemon restarts,"
-              + " so get the current name from ssyncdctl show");
+              + ". Secret session keys are shown as hidden-... names, which change when the daemon"
+              + " restarts. Get the current name from ssyncdctl show");
       return;
     }
     String address = request.path("address").asText();

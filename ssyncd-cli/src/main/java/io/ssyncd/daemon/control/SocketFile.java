@@ -148,7 +148,8 @@ final class SocketFile {
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;
     Files.setAttribute(directory, "unix:mode", mode | OTHERS_EXECUTE);
     log.info(
-        "Set mode o+x on {}, so that the group in {} can reach its control socket.",
+        "Set mode o+x on {}, so that the group named in the setting {} can reach its control"
+            + " socket.",
         directory,
         role.key());
   }
@@ -161,8 +162,8 @@ final class SocketFile {
       int may = its ? GROUP_EXECUTE | OTHERS_EXECUTE : OTHERS_EXECUTE;
       if (((int) Files.getAttribute(on, "unix:mode") & may) == 0) {
         log.warn(
-            "The group in {} cannot reach its control socket, because it cannot enter {}. Run:"
-                + " chmod o+x {}",
+            "The group named in the setting {} cannot reach its control socket, because the group"
+                + " may not enter the directory {}. Run: chmod o+x {}",
             role.key(),
             on,
             on);

@@ -109,8 +109,8 @@ final class Watch implements TableListener {
       if (givesWay) {
         reply.error(
             Exit.TRY_AGAIN,
-            "the daemon closed this watch to free a control connection for a newer client; run the"
-                + " command again");
+            "the daemon ended this ssyncdctl watch to free a control connection for a newer client;"
+                + " run the command again");
         return;
       }
       if (next == null) {
@@ -130,7 +130,7 @@ final class Watch implements TableListener {
     }
     reply.error(
         Exit.TRY_AGAIN,
-        "the daemon closed this watch, because its output fell more than "
+        "the daemon ended this ssyncdctl watch, because its output fell more than "
             + MAX_WAITING
             + " changes behind; run the command again");
   }

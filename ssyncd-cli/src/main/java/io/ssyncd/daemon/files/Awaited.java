@@ -78,7 +78,7 @@ final class Awaited {
         switch (status.coming().state()) {
           case STAGED -> "members are fetching and checking the new version of the file set";
           case LIVE -> "members are reloading their services one at a time";
-          default -> "the change is complete";
+          default -> "the change to the file set is complete";
         };
     return open.isEmpty() ? what : what + ": " + String.join("; ", open);
   }

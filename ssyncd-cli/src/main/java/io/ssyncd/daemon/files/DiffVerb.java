@@ -53,7 +53,7 @@ final class DiffVerb extends Named {
     }
     if (reveal) {
       log.info(
-          "File set {}: files diff --reveal showed private file contents to user {}.",
+          "File set {}: ssyncdctl files diff --reveal showed private file contents to user {}.",
           name,
           access.user());
     }

@@ -30,7 +30,9 @@ final class DismissVerb implements Verb {
       results =
           Awaited.end(
               sets.dismiss(set),
-              () -> "waiting for the members to dismiss their conflict copies",
+              () ->
+                  "waiting for the members to dismiss their conflict copies (saved local edits that"
+                      + " were overwritten)",
               reply);
     } catch (RefusedException | IllegalArgumentException e) {
       reply.error(Exit.REFUSED, String.valueOf(e.getMessage()));

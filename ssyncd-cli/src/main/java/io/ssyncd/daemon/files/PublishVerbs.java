@@ -75,8 +75,8 @@ final class PublishVerbs {
       }
       if (!access.isOwner()) {
         throw new NotPermittedException(
-            "only root may use --from, because it can publish any directory that the daemon can"
-                + " read. Omit --from to publish the file set's own directory");
+            "only root may use --from, because that option can publish any directory that the"
+                + " daemon can read. Omit --from to publish the file set's own directory");
       }
       try {
         Path from = Path.of(request.path("from").asText());
@@ -110,7 +110,9 @@ final class PublishVerbs {
         SetVersion written =
             Awaited.end(
                 sets.restoreLastKnown(name),
-                () -> "restoring the newest version of the file set that this member has stored",
+                () ->
+                    "restoring the file set's directory from the newest version stored on this"
+                        + " member",
                 reply);
         reply.result(
             Exit.OK, SetsJson.version(written).put("set", name).put("result", "last-known"));

@@ -82,7 +82,7 @@ final class ShownLines {
     } catch (IOException e) {
       // Edits that another member has not published are there alone.
       log.debug(
-          "File set {}: cannot read the contents of {} for files diff.",
+          "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
           set.name(),
           file.path("path"),
           e);

@@ -149,7 +149,7 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
             report ->
                 all.add(
                     WarningCatalogue.IMPORT_DISCONNECTED.with(
-                        "The import cannot reach the legacy master "
+                        "The session import cannot reach the legacy master "
                             + report.master()
                             + " and keeps retrying: "
                             + report.lastError())));

@@ -62,8 +62,8 @@ public final class LegacyCollector implements MultiCollector {
     to.metricSnapshot(
         byReason(
             "ssyncd_old_backup_not_sent",
-            "Changes that the legacy protocol cannot represent and that were therefore not sent to"
-                + " legacy backups, counted by reason.",
+            "Changes not sent to legacy (C++ ssyncd) backups because their protocol cannot"
+                + " represent them, by reason.",
             figures.notSent()));
     to.metricSnapshot(
         byReason(
@@ -75,7 +75,8 @@ public final class LegacyCollector implements MultiCollector {
     to.metricSnapshot(
         gauge(
             "ssyncd_old_backup_waiting",
-            "Length of the longest queue of changes for a legacy backup.",
+            "Number of changes waiting to be sent to the legacy (C++ ssyncd) backup that is"
+                + " furthest behind.",
             figures.waiting()));
     to.metricSnapshot(
         gauge(

@@ -211,9 +211,8 @@ final class OldAnswers {
         cut = true;
         out.writeBytes(CUT.getBytes(StandardCharsets.UTF_8));
         log.warn(
-            "A response to the ssyncdctl of the C++ ssyncd (the legacy tool) was truncated after {}"
-                + " bytes, because the daemon buffers at most {} bytes of unsent responses on"
-                + " control.legacy-socket.",
+            "Truncated a response to the legacy (C++) ssyncdctl after {} bytes. The daemon buffers"
+                + " at most {} bytes of unsent responses on control.legacy-socket.",
             taken,
             maxBytes);
       }

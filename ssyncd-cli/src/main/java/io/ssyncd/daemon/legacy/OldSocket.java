@@ -102,7 +102,7 @@ final class OldSocket implements AutoCloseable {
         file = made;
         problem = "";
         daemonThread(() -> accept(made), "old-control-accept").start();
-        log.info("Listening for the legacy tool on {}.", path);
+        log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
       }
     } catch (IOException e) {
       String why = ErrorText.of(e);
@@ -145,7 +145,7 @@ final class OldSocket implements AutoCloseable {
         long failures = complaints.toSay(System.nanoTime());
         if (failures > 0) {
           log.warn(
-              "Cannot accept a connection from the legacy tool (failure {}): {}",
+              "Cannot accept a connection from the legacy (C++) ssyncdctl (failure number {}): {}",
               failures,
               ErrorText.of(e));
         }
@@ -166,7 +166,7 @@ final class OldSocket implements AutoCloseable {
         send(client, answer.bytes());
       }
     } catch (IOException e) {
-      log.debug("The legacy tool disconnected: {}", ErrorText.of(e));
+      log.debug("The legacy (C++) ssyncdctl disconnected: {}", ErrorText.of(e));
     } catch (RuntimeException e) {
       log.error("A request from the legacy tool failed because of an internal error.", e);
     } finally {

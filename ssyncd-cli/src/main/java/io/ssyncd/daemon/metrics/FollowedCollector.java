@@ -28,11 +28,12 @@ public final class FollowedCollector implements MultiCollector {
             now.cpuShare())
         .gauge(
             "ssyncd_materialise_cpu_bound_ratio",
-            "CPU limit for standby sync (follower.cpu-percent), as a fraction of one core.",
+            "CPU limit for a follower's writes to its Pound or kernel, as a fraction of one core."
+                + " The setting is follower.cpu-percent.",
             now.cpuBound())
         .gauge(
             "ssyncd_materialise_lag_entries",
-            "Raft log entries that standby sync has not yet written to Pound or the kernel.",
+            "Raft log entries that this follower has not yet written to its Pound or kernel.",
             each(now, FollowedSinks.Sink::lagEntries))
         .gauge(
             "ssyncd_materialise_paused",
@@ -46,8 +47,8 @@ public final class FollowedCollector implements MultiCollector {
             each(now, FollowedSinks.Sink::writes))
         .counter(
             "ssyncd_materialise_records",
-            "Records that standby sync has written to or deleted from the local Pound or kernel"
-                + " since this member became a follower.",
+            "Records that this member has written to or deleted from its Pound or kernel since it"
+                + " became a follower.",
             each(now, FollowedSinks.Sink::records))
         .build();
   }

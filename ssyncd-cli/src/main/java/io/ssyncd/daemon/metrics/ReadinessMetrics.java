@@ -40,8 +40,8 @@ final class ReadinessMetrics {
         members.stream());
     all.gauge(
         "ssyncd_subject_ready",
-        "1 if the member is ready to take over the farm, file set, dataset or other item that the"
-            + " subject label names.",
+        "1 if the member is ready to take over an item, such as a farm, file set or dataset. The"
+            + " label 'subject' names the item.",
         subjects.stream());
     all.gauge(
         "ssyncd_subject_backlog_records",

@@ -49,8 +49,9 @@ public final class SetsCollector implements MultiCollector {
                                             "set", set.set().name(), "member", member.name())))))
         .gauge(
             "ssyncd_files_displaced",
-            "Conflict copies (saved local edits that another version overwrote) on this member that"
-                + " have been neither published nor dismissed.",
+            "Number of unresolved conflict copies on this member. A conflict copy saves local edits"
+                + " that another version of the file set overwrote. Publishing or dismissing the"
+                + " copy resolves it.",
             sets.displaced().entrySet().stream()
                 .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
         .gauge(
@@ -71,12 +72,12 @@ public final class SetsCollector implements MultiCollector {
                             Labels.of("reason", count.getKey().substring(REFUSED.length())))))
         .counter(
             "ssyncd_files_published",
-            "File set versions that this member published and that went live.",
+            "Number of file set versions that this member has published successfully.",
             one(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",
-            "Total time spent publishing file set versions from this member, each measured until"
-                + " all members had reloaded their service.",
+            "Total time spent publishing file set versions from this member. Each publication is"
+                + " timed until all members have reloaded their service.",
             one(counts, "publish_ms", 1e3))
         .counter(
             "ssyncd_files_aside",

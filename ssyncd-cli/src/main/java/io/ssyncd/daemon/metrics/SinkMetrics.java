@@ -18,8 +18,8 @@ final class SinkMetrics {
   static void add(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_sink_state",
-        "1 if the label state names the current state of writing replicated records to Pound or the"
-            + " kernel; 0 for all other states.",
+        "Status of this member's writes of replicated records to Pound or the kernel. The series"
+            + " for the current state is 1; the others are 0.",
         now.feeds().stream()
             .flatMap(
                 feed ->

@@ -29,8 +29,8 @@ final class StatusCollector implements MultiCollector {
     Metrics all = new Metrics();
     all.gauge(
         "ssyncd_state",
-        "1 if the label state names this member's current step in the promotion from follower to"
-            + " serving leader; 0 for all other steps.",
+        "This member's state on the way from follower to serving leader. The series for the current"
+            + " state is 1; the others are 0.",
         Stream.of(NodeState.values())
             .map(s -> new Point(now.state() == s ? 1 : 0, Labels.of("state", s.name()))));
     all.gauge(
@@ -57,8 +57,8 @@ final class StatusCollector implements MultiCollector {
     all.gauge("ssyncd_term", "Current Raft term.", now.term());
     all.gauge(
         "ssyncd_epoch",
-        "Current epoch of the replicated state. Each new leader starts an epoch, and changes from"
-            + " earlier epochs are rejected.",
+        "A number that increases whenever a new leader takes over. The cluster uses it to reject"
+            + " changes from earlier leaders.",
         now.epoch());
     all.gauge(
         "ssyncd_commit_index", "Highest Raft log index known to be committed.", now.commitIndex());
@@ -89,7 +89,8 @@ final class StatusCollector implements MultiCollector {
             .map(e -> new Point(e.getValue(), Labels.of("code", e.getKey()))));
     all.gauge(
         "ssyncd_warning_details",
-        "Number of active warnings by code, severity, member and subject.",
+        "Number of active warnings by code, severity, member and affected item (label 'subject'),"
+            + " such as a farm.",
         now.warnings().stream()
             .collect(
                 Collectors.groupingBy(StatusCollector::labels, TreeMap::new, Collectors.counting()))
@@ -155,7 +156,7 @@ final class StatusCollector implements MultiCollector {
             .map(m -> new Point(number(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
     all.gauge(
         "ssyncd_member_clock_error_seconds",
-        "Maximum error of the estimated clock offset.",
+        "Maximum error of the estimated offset between the member's clock and this host's clock.",
         now.members().stream()
             .filter(m -> m.clockErrorMs() != null)
             .map(m -> new Point(number(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
@@ -168,8 +169,8 @@ final class StatusCollector implements MultiCollector {
         now.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
     all.gauge(
         "ssyncd_feed_ingesting",
-        "1 if this member is replicating the local changes of this farm or record kind to the"
-            + " cluster.",
+        "1 if this member reads changes from this local source (a Pound farm, xt_recent or"
+            + " nftables) and replicates them to the cluster.",
         now.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
     all.counter(
         "ssyncd_feed_events",
@@ -184,23 +185,23 @@ final class StatusCollector implements MultiCollector {
   private static void adopted(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
-        "Records that already existed locally when this member became leader, and that are not"
-            + " replicated because of the adopt setting (such as http.adopt).",
+        "Records that were already in Pound or the kernel when this member became leader, and that"
+            + " an adopt setting (such as http.adopt) excludes from replication.",
         now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
   private static void queues(NodeStatus now, Metrics all) {
     all.gauge(
         "ssyncd_queue_depth",
-        "Number of items in the internal queue that the label queue names.",
+        "Number of items in each of the daemon's internal queues.",
         now.queues().stream().map(q -> new Point(q.depth(), Labels.of("queue", q.name()))));
     all.gauge(
         "ssyncd_queue_bound",
-        "Capacity of the internal queue that the label queue names.",
+        "Capacity of each of the daemon's internal queues.",
         now.queues().stream().map(q -> new Point(q.bound(), Labels.of("queue", q.name()))));
     all.counter(
         "ssyncd_queue_overflows",
-        "Overflows of the internal queue that the label queue names.",
+        "Number of times that each of the daemon's internal queues has overflowed.",
         now.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 

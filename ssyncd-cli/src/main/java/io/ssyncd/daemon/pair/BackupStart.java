@@ -50,7 +50,7 @@ final class BackupStart {
         members = answer.members();
       } else {
         log.warn(
-            "The master at {} did not confirm that this backup is a member: {}",
+            "The master at {} did not confirm that this backup is a member of its cluster: {}",
             master.text(),
             Foreign.shown(answer.text()));
       }

@@ -267,8 +267,8 @@ record PairNode(
     all.add(
         WarningCatalogue.PLAIN_TEXT.with(
             loopback
-                ? "In pair mode, members communicate in plain text. These members use only"
-                    + " loopback."
+                ? "In pair mode, members communicate in plain text. Both members use loopback"
+                      + " addresses, so the traffic stays on this host."
                 : "In pair mode, members communicate in plain text, so anyone who can capture the"
                     + " traffic can read sessions. To use TLS, switch to a configuration file."));
     if (key.isEmpty() && !loopback) {
@@ -284,8 +284,8 @@ record PairNode(
               "Port "
                   + own.port()
                   + " is open on all addresses of this host, because neither -a nor --bind was"
-                  + " given. Once a backup has joined and this daemon is restarted, it listens only"
-                  + " on the local address that has a route to that backup."));
+                  + " given. Restart this daemon after a backup has joined. The daemon then listens"
+                  + " only on the local address that has a route to that backup."));
     }
     return all;
   }

@@ -28,8 +28,8 @@ public final class PairOptions {
   @Option(
       names = {"-M", "--master"},
       description =
-          "Run as the master. If this host was already part of a pair, it keeps its data and"
-              + " continues without the other member.")
+          "Run as the master. If this host already belongs to a pair, it keeps its data and runs"
+              + " alone, without waiting for the other member.")
   private boolean master;
 
   @Option(

@@ -50,8 +50,8 @@ final class DataPlaces {
             "copies",
             "must be in the pool "
                 + pool
-                + ", because ssyncd activates a replica by renaming it, which works only within one"
-                + " pool");
+                + ", because ssyncd renames a replica to put it into service, and ZFS cannot rename"
+                + " across pools");
       }
     }
   }

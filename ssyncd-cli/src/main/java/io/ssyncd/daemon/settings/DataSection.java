@@ -78,7 +78,7 @@ final class DataSection {
           "keep",
           "adds up to "
               + all
-              + " generations (snapshots), including the defaults of the keys that are not set; the"
+              + " dataset snapshots to keep (keys that are not set count with their defaults); the"
               + " maximum is "
               + Retention.MOST_GENERATIONS);
     }

@@ -167,7 +167,7 @@ final class FilesSection {
   private static List<String> only(Section set) {
     List<String> only = set.strings("only", List.of());
     if (set.isEmptyList("only")) {
-      set.wrong("only", "is empty; remove it to select the whole directory");
+      set.wrong("only", "is empty; remove this key to replicate the whole directory");
     } else if (only.size() > MOST_PATTERNS) {
       set.wrong("only", "has more than " + MOST_PATTERNS + " patterns");
     }
@@ -187,7 +187,8 @@ final class FilesSection {
             "has \""
                 + each
                 + "\": each pattern must match names directly inside the file set's path, such as"
-                + " \"haproxy.cfg\" or \"*.map\". A directory is selected with everything in it");
+                + " \"haproxy.cfg\" or \"*.map\". A pattern that matches a directory selects"
+                + " everything in it");
       }
     }
     return only;
@@ -206,7 +207,9 @@ final class FilesSection {
       } else if (each.contains("**")) {
         set.wrong(
             "exclude",
-            what + ": ** is not supported; name the directory to exclude it with all its contents");
+            what
+                + ": ** is not supported; to exclude a directory and all its contents, write the"
+                + " directory's name");
       } else if (path.isAbsolute() && each.startsWith(path + "/")
           || List.of(each.split("/")).contains("..")) {
         set.wrong(

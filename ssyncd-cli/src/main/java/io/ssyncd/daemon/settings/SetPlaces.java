@@ -122,7 +122,7 @@ final class SetPlaces {
                 + each.getKey()
                 + ", "
                 + each.getValue()
-                + ", because other members could then change what this daemon does");
+                + ", because other members could then control this daemon by writing to that path");
       }
     }
     for (Map.Entry<String, Path> other : sets.entrySet()) {

@@ -122,8 +122,9 @@ final class TransportRules {
     if (!stated && !loopback) {
       cluster.wrong(
           "tls",
-          "is missing, and only a cluster on loopback may omit it; set its certificate, key and ca"
-              + " (ssyncd tls init creates them), or set tls { enabled = false }");
+          "is missing, and it is required unless all members use loopback addresses; set its"
+              + " certificate, key and ca (ssyncd tls init creates them), or set tls { enabled ="
+              + " false }");
     }
     if (stated && loopback) {
       return;
@@ -131,7 +132,7 @@ final class TransportRules {
     String text =
         loopback
             ? "cluster.tls is not set, so members communicate in plain text. All members use"
-                + " loopback."
+                  + " loopback addresses, so the traffic stays on this host."
             : "Members communicate in plain text, so anyone with access to the network path can"
                 + " read or modify sessions. Configure cluster.tls.";
     warnings.add(
