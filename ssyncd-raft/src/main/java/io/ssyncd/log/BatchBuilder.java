@@ -180,7 +180,7 @@ public final class BatchBuilder {
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(
-          "the log entry of a purge cannot be padded to " + length + " bytes");
+          "a log entry that purges records cannot be padded to " + length + " bytes");
     }
     return begin(EntryCodec.PURGE, EntryCodec.PURGE_HEADER + padding)
         .put((byte) (last ? 1 : 0))

@@ -195,7 +195,7 @@ public final class EntryCodec {
     for (Mutation delete : purge.deletes()) {
       if (!builder.add(delete)) {
         throw new IllegalArgumentException(
-            "the deletions of one purge step do not fit into one log entry");
+            "one step of a purge deletes more records than fit into one log entry");
       }
     }
     return builder.encodePurge(purge.padding(), purge.last());
@@ -208,7 +208,8 @@ public final class EntryCodec {
       for (Mutation record : part.records()) {
         if (!builder.add(record)) {
           throw new IllegalArgumentException(
-              "the records of one part of a backup restore do not fit into one log entry");
+              "a backup is restored in parts, and one part has more records than fit into one log"
+                  + " entry");
         }
       }
       return builder.encodePart(restore.request(), part.number());

@@ -104,11 +104,11 @@ final class EntryDecoder {
 
   private String member() throws MalformedEntryException {
     String name =
-        interner.name(from.text("name of the member that replicates its local session changes"));
+        interner.name(from.text("name of the member whose session changes are replicated"));
     if (name.isEmpty()) {
       throw from.malformed(
-          "the log entry has an empty name for the member that replicates its local session"
-              + " changes");
+          "the log entry must name the member whose session changes are replicated, but the name is"
+              + " empty");
     }
     return name;
   }
@@ -124,7 +124,8 @@ final class EntryDecoder {
     int last = from.u8("flag that marks the last log entry of a purge");
     List<Mutation> deletes = mutations();
     if (last > 1 || !deletes.stream().allMatch(Mutation.Delete.class::isInstance)) {
-      throw from.malformed("the log entry of a purge may contain only deletions and padding");
+      throw from.malformed(
+          "a log entry that purges records may contain only deletions and padding");
     }
     long padding = from.u32("length of the padding");
     if (padding > from.left()) {

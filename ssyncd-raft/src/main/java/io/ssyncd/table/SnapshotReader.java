@@ -92,8 +92,8 @@ final class SnapshotReader {
       int form = from.u8("form");
       if (form < EntryCodec.FIRST_SERVICE ? !Kind.isCode(form) : !isServed(form)) {
         throw from.unusable(
-            "this member must be upgraded, because a newer release wrote the snapshot with the"
-                + " unknown "
+            "this member must be upgraded, because the snapshot comes from a newer release and"
+                + " contains the unknown "
                 + (form < EntryCodec.FIRST_SERVICE ? "record kind " : "state machine ")
                 + form);
       }
@@ -112,7 +112,7 @@ final class SnapshotReader {
       if (!state.forms.contains(form) || !isServed(form)) {
         throw from.unusable("state machine " + form + " is not declared in the snapshot's header");
       }
-      ChunkedInput its = new ChunkedInput(from, "state of the state machine " + form);
+      ChunkedInput its = new ChunkedInput(from, "saved data of state machine " + form);
       state.service(form).readSnapshot(its);
       if (its.read() >= 0) {
         throw from.unusable("state machine " + form + " did not read all of its saved state");

@@ -60,7 +60,7 @@ class KeyFileTest {
       cluster.awaitThat(
           "who has no key is told so, and takes no part",
           () ->
-              next.output().contains("only the accepting member has a shared key")
+              next.output().contains("the host that opened the connection has none")
                   && next.status().filter(s -> s.path("leader").asText("").isEmpty()).isPresent());
     }
   }

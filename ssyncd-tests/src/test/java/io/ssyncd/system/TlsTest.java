@@ -60,7 +60,7 @@ class TlsTest {
       socket.setSoTimeout(20_000);
       socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
       assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("accepting member uses TLS");
+          .contains("remote member uses TLS");
     }
     cluster.awaitThat(
         "a complaint that names both sides",

@@ -363,7 +363,7 @@ public final class AtomixLog implements ReplicatedLog {
   public void abort() {
     Member member = started;
     if (member != null) {
-      member.end("the Raft log was aborted", true);
+      member.end("the Raft log was stopped without a clean shutdown", true);
     }
   }
 

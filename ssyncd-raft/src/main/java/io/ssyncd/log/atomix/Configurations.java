@@ -83,7 +83,8 @@ final class Configurations {
       return;
     }
     log.info(
-        "Rolling back the Raft membership from log entry {} to log entry {} to match the leader.",
+        "Discarding the membership change in log entry {}, because the leader does not have it."
+            + " Returning to the member list of log entry {}.",
         now.index(),
         request.index());
     try {

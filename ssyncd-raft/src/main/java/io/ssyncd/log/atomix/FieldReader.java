@@ -56,7 +56,8 @@ final class FieldReader {
   <T> T oneOf(T[] all) {
     int which = u8();
     if (which >= all.length) {
-      throw wrong("has the code " + which + " in a field with only " + all.length + " values");
+      throw wrong(
+          "has the code " + which + " in a field whose highest valid code is " + (all.length - 1));
     }
     return all[which];
   }

@@ -85,11 +85,11 @@ final class FirstComer implements Introductions {
           ? of(
               Introduced.Code.OPERATOR,
               wish,
-              "the joining host's address "
+              "the joining host needs an address of its own: "
                   + who.address().text()
-                  + " already belongs to "
+                  + " is already the address of "
                   + known
-                  + ", the member that it is trying to join")
+                  + ", the member that received the join request")
           : of(Introduced.Code.MEMBER, known, "");
     }
     if (who.cluster().isPresent() || members.size() > 1 || !membership.inside() || isOver()) {
@@ -98,8 +98,8 @@ final class FirstComer implements Introductions {
           Introduced.Code.OPERATOR,
           as,
           who.address().text()
-              + " is not a member's address, and only the first host that requests to join is added"
-              + " automatically; to add this host, run `ssyncdctl member add "
+              + " is not a member's address; a cluster automatically adds only the first host that"
+              + " requests to join; to add the host at this address, run `ssyncdctl member add "
               + as
               + " "
               + who.address().text()

@@ -47,7 +47,9 @@ import org.slf4j.LoggerFactory;
  */
 final class GuardedProtocol extends ForwardingServerProtocol {
   /** Members are changed by {@link Reconfiguration}, not by whoever asks. */
-  private static final String OPERATOR = "only an operator can change the membership";
+  private static final String OPERATOR =
+      "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
+          + " `ssyncdctl member remove`";
 
   private static final Logger log = LoggerFactory.getLogger(GuardedProtocol.class);
 
@@ -111,8 +113,9 @@ final class GuardedProtocol extends ForwardingServerProtocol {
   private static <T> CompletableFuture<T> barred() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
-            "the Raft request was blocked because its term is outdated, or because the candidate is"
-                + " not a member or may lack committed log entries"));
+            "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
+                + " term, the election candidate is not a member, or the candidate may lack"
+                + " committed log entries"));
   }
 
   private Standing standing() {

@@ -66,8 +66,8 @@ final class Liveness {
   private void stand() {
     if (context.getRole() == RaftServer.Role.FOLLOWER && !leaderIsHeard()) {
       log.warn(
-          "No leader is reachable, so this member is starting an election without waiting to apply"
-              + " the Raft log up to index {}.",
+          "No leader is reachable, so this member is starting an election. It has not yet applied"
+              + " the Raft log up to index {}, which it would normally do first.",
           context.getFirstCommitIndex());
       context.transition(RaftServer.Role.CANDIDATE);
     }

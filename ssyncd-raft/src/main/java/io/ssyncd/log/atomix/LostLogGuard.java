@@ -44,8 +44,8 @@ final class LostLogGuard {
       return false;
     }
     log.info(
-        "This member started with an empty Raft log and has now caught up to entry {}. It takes"
-            + " full part in elections again.",
+        "This member started with an empty Raft log and has now caught up to entry {}. It can now"
+            + " vote normally and stand for election again.",
         own.index());
     file.delete();
     owed = null;

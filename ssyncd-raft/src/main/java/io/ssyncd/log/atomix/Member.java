@@ -194,8 +194,8 @@ final class Member {
       return failure;
     }
     return (failure == null ? "the other member does not respond" : failure)
-        + "; that member can connect to this host, so check whether a firewall on either host"
-        + " blocks port "
+        + "; connections from the other member to this host work, so check whether a firewall on"
+        + " either host blocks port "
         + address.port()
         + " in one direction";
   }

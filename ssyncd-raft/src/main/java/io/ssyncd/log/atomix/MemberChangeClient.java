@@ -199,8 +199,8 @@ final class MemberChangeClient {
                     settled.complete(
                         MemberChangeResult.unavailable(
                             "the membership change is committed, but the leader has not finished"
-                                + " updating the Raft configuration; it will finish"
-                                + " automatically"));
+                                + " updating the Raft configuration; the leader will finish without"
+                                + " further action from you"));
                   } else {
                     var unusedTimer =
                         member.peersThread.schedule(

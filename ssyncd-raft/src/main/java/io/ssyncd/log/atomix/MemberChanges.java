@@ -34,7 +34,9 @@ final class MemberChanges {
   @Nullable MemberChangeResult objection(RosterChange change, boolean force) {
     if (!work.ready() || membership.roster().index() == 0) {
       return MemberChangeResult.elsewhere(
-          config.member() + " is not the leader, or is not ready to lead yet");
+          config.member()
+              + " cannot change the membership, because it is not the leader or has only just been"
+              + " elected");
     }
     if (change instanceof RosterChange.Put put) {
       MemberChangeResult not = adding(put.name(), put.address());
@@ -145,8 +147,9 @@ final class MemberChanges {
         ? null
         : MemberChangeResult.unavailable(
             String.format(
-                "removing %s would lose the quorum: %d of %s must be reachable, but only %d would"
-                    + " be; first repair or remove the unreachable members %s, or use --force",
+                "removing %s would leave the cluster without a quorum: %d of the remaining members"
+                    + " %s must be reachable, but only %d can be reached; first repair or remove"
+                    + " the unreachable members %s, or use --force",
                 name, needed, rest.keySet(), inReach, silent));
   }
 

@@ -214,7 +214,11 @@ final class SnapshotFrame {
       long expected = from.readLong();
       if (expected != total) {
         throw new IOException(
-            "the snapshot has " + total + " bytes, but " + expected + " were written");
+            "the snapshot has "
+                + total
+                + " bytes, but its stored length is "
+                + expected
+                + " bytes");
       }
     }
 

@@ -49,7 +49,7 @@ final class SpaceWatch implements Runnable {
         String text =
             "Disk space is low: "
                 + space.text(look.bytes())
-                + ". This member stops if the free space falls below that minimum.";
+                + ". This member stops if the free space falls below cluster.min-free.";
         if (low.isEmpty()) {
           log.warn("{}", text);
         }
@@ -64,7 +64,10 @@ final class SpaceWatch implements Runnable {
       return;
     }
     low = Optional.of(why);
-    log.error("This member will stop, after a handover if it is the leader, because {}.", why);
+    log.error(
+        "This member will stop because {}. If it is the leader, it first tries to transfer"
+            + " leadership to another member.",
+        why);
     Thread stopper =
         new Thread(
             () -> {

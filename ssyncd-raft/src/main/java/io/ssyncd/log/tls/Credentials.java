@@ -152,7 +152,7 @@ public record Credentials(
     } catch (NoSuchFileException e) {
       throw problem(part, file, "the file does not exist");
     } catch (java.nio.file.AccessDeniedException e) {
-      throw problem(part, file, "this user has no permission to read the file");
+      throw problem(part, file, "the user that runs ssyncd has no permission to read the file");
     } catch (IOException e) {
       CredentialsException unreadable = problem(part, file, String.valueOf(e.getMessage()));
       unreadable.initCause(e);

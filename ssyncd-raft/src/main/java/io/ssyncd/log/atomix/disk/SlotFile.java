@@ -107,8 +107,8 @@ public final class SlotFile implements AutoCloseable {
       // The second slot is empty until the second write.
       if (left != null && left.sequence != 1) {
         log.warn(
-            "{} stores Raft votes or acknowledgements in two slots, and one slot is unreadable."
-                + " Using the other slot.",
+            "The file {} holds two copies of this member's Raft vote or last acknowledged log"
+                + " entry. One copy is unreadable, so ssyncd uses the other.",
             file);
       }
       return left;

@@ -28,7 +28,8 @@ final class Complaints {
       return;
     }
     if (unsaid.getAsLong() > 0) {
-      log.warn("Suppressed {} further warnings about incoming connections.", unsaid.getAsLong());
+      log.warn(
+          "Suppressed {} further warnings about failed incoming connections.", unsaid.getAsLong());
     }
     log.warn(
         "A connection from {} to {} failed: {}.", channel.remoteAddress(), self, printable(what));

@@ -64,10 +64,10 @@ final class FirstBytes extends ByteToMessageDecoder {
             .writeAndFlush(
                 Welcome.refused(
                         tls
-                            ? "the accepting member uses TLS; configure cluster.tls on all members"
-                                + " or on none"
-                            : "the accepting member uses plain text; configure cluster.tls on all"
-                                + " members or on none")
+                            ? "the remote member uses TLS, but this host uses plain text; configure"
+                                  + " cluster.tls on all members or on none"
+                            : "the remote member uses plain text, but this host uses TLS; configure"
+                                  + " cluster.tls on all members or on none")
                     .encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }

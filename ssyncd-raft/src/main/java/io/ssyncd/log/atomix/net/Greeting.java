@@ -28,7 +28,8 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
    */
   private static final Welcome NO_MEMBERS_ADDRESS =
       Welcome.stranger(
-          "this host's address is not in the peer's member list or in its cluster.allow");
+          "the peer does not accept this host's address, which is neither in the peer's member list"
+              + " nor in the peer's cluster.allow setting");
 
   /** What comes of it. Called on the channel's thread. */
   interface End {

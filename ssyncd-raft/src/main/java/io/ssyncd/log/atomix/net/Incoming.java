@@ -152,7 +152,10 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       counters.wrongKeys.increment();
       refuse(
           context,
-          Welcome.refused("only the connecting host has a shared key; check " + Proofs.KEY_FILE));
+          Welcome.refused(
+              "the host that opened the connection has a shared key, but the member that received"
+                  + " the connection has none; check "
+                  + Proofs.KEY_FILE));
     } else if (who == null) {
       greeted(context, Hello.decode(in));
     } else {

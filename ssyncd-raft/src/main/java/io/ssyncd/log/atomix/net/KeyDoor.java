@@ -31,7 +31,11 @@ final class KeyDoor extends SimpleChannelInboundHandler<ByteBuf> {
     KeyExchange.Accepting begun = exchange;
     if (begun == null) {
       if (!KeyExchange.isOne(in)) {
-        refused(context, "only the accepting member has a shared key; check " + Proofs.KEY_FILE);
+        refused(
+            context,
+            "the member that received the connection has a shared key, but the host that opened the"
+                + " connection has none; check "
+                + Proofs.KEY_FILE);
         return;
       }
       KeyExchange.Accepting greeted = new KeyExchange.Accepting(key, in);

@@ -180,7 +180,7 @@ class TlsTransportTest {
   void plainTextToAPortWithTlsIsToldWhy() throws Exception {
     Transport b = start("b");
     Transport a = echoes.begin(new Transport(new Identity("test", "a", members), Reach.ALL));
-    awaitFailure(a, "b", "accepting member uses TLS");
+    awaitFailure(a, "b", "remote member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
 

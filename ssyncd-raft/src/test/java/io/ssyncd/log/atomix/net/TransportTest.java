@@ -317,7 +317,7 @@ class TransportTest {
       socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3});
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
-          .contains("accepting member uses plain text");
+          .contains("remote member uses plain text");
       assertThat(readAll(socket)).isZero();
     }
     assertThat(b.counters().snapshot()).containsEntry("mixed_transports", 1L);
