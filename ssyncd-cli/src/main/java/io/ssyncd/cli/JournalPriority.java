@@ -37,7 +37,8 @@ public final class JournalPriority extends ClassicConverter {
       return journalStream.equals(ids.get("dev") + ":" + ids.get("ino"));
     } catch (IOException e) {
       // Logback is still starting, so this cannot go to the log.
-      System.err.println("ssyncd: Log lines will have no journal priority: " + e);
+      System.err.println(
+          "ssyncd: Cannot mark log lines with their severity for the systemd journal: " + e);
       return false;
     }
   }

@@ -96,7 +96,7 @@ public final class ReadinessVerdicts {
     return switch (subject.path("impact").asText()) {
       case "delay" -> "be delayed";
       case "outage" -> "make client requests fail";
-      case "not-replicated" -> "keep clients served but stop replication";
+      case "not-replicated" -> "stop replication, although clients would still be served";
       default -> stored ? "serve outdated files" : "move some clients to another backend";
     };
   }

@@ -42,9 +42,9 @@ public final class Verdicts {
         + switch (state) {
           case "INGESTING" -> ", replicating its changes to the other members";
           case "ELECTED", "CAUGHT_UP" -> ", taking over";
-          case "VERIFIED" -> ", not replicating its changes";
-          case "WRITING" -> ", taking over and writing replicated records to its Pound or kernel";
-          case "DRAINING" -> ", handing over to another member";
+          case "VERIFIED" -> ", not replicating its changes to the other members";
+          case "WRITING" -> ", taking over: restoring replicated records into its Pound or kernel";
+          case "DRAINING" -> ", handing leadership to another member";
           default -> "";
         };
   }
@@ -80,7 +80,7 @@ public final class Verdicts {
     }
     return behind.isEmpty()
         ? "NOT IN SYNC"
-        : "replicating; the newest changes are on their way to " + names(behind);
+        : "replicating; the newest changes have not yet reached " + names(behind);
   }
 
   /** How many more members may fail. */

@@ -18,14 +18,14 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "clear",
     description = {
-      "Deletes all records of one record kind, farm, table or map.",
+      "Deletes the replicated records of one kind, farm, table or map.",
       "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
       "The kernel tables and maps are emptied on every running member. Pound keeps its own"
           + " sessions. On a terminal, the command asks for confirmation first."
     },
     footer = {
       "",
-      "To delete the records of a single client, use purge.",
+      "To delete the records of a single client, use ssyncdctl purge.",
       "",
       "Examples:",
       "  ssyncdctl clear http shop      delete the sessions of farm shop",
@@ -41,7 +41,9 @@ final class ClearCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "The record kind to delete.")
+      description =
+          "What to delete: Pound sessions (http), xt_recent entries (recent) or nftables map"
+              + " elements (nft).")
   private String kind = KindWord.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

@@ -178,8 +178,8 @@ final class ControlClient {
             "no-permission",
             "Permission denied for "
                 + socket
-                + ". Run as root, or join the group in control.group, control.viewers or"
-                + " control.secrets.");
+                + ". Run as root, or join the Unix group named by the setting control.group,"
+                + " control.viewers or control.secrets.");
       }
       String why = Files.exists(socket) ? "accepts no connections" : "does not exist";
       throw new ControlException(

@@ -35,7 +35,9 @@ final class CountCommand implements Callable<Integer> {
       paramLabel = "http|recent|nft",
       converter = KindWord.class,
       completionCandidates = KindWord.class,
-      description = "The record kind to count.")
+      description =
+          "What to count: Pound sessions (http), xt_recent entries (recent) or nftables map"
+              + " elements (nft).")
   private String kind = KindWord.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

@@ -32,6 +32,6 @@ final class DataSnapshotCommand implements Callable<Integer> {
     ObjectNode request = Main.request("data-snapshot").put("set", set);
     return tool.print(
         tool.askForSteps(request, "taking a snapshot of " + set),
-        end -> DataText.reached(end, "the newest generation (snapshot) is"));
+        end -> DataText.reached(end, "the newest snapshot of the dataset is"));
   }
 }

@@ -13,9 +13,9 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "start",
     description = {
-      "Starts replicating a dataset from the leader's data.",
-      "Run the command on the leader. The leader's data becomes the first generation (snapshot)."
-          + " Until then, ssyncd does not touch the dataset on any member."
+      "Starts replicating the leader's copy of a dataset.",
+      "Run the command on the leader. The leader takes the first snapshot of the dataset."
+          + " Until you run the command, ssyncd does not touch the dataset on any member."
     },
     footer = {
       "",
@@ -36,7 +36,7 @@ final class DataStartCommand implements Callable<Integer> {
       names = "--force",
       description =
           "Restart replication from this host's data, even if the dataset is already replicated."
-              + " The other members keep their old replicas as preserved copies.")
+              + " Each other member keeps its old replica as a separate, preserved copy.")
   private boolean force;
 
   @Override
@@ -47,6 +47,8 @@ final class DataStartCommand implements Callable<Integer> {
         tool.askForSteps(request, "starting " + set),
         end ->
             DataText.reached(
-                end, "now live on this member; replication starts from snapshot generation"));
+                end,
+                "the dataset is now live (writable) on this member; replication starts from"
+                    + " snapshot"));
   }
 }

@@ -31,7 +31,9 @@ final class DataText {
     } else {
       out.append(
           Prose.of(
-              "", "  ", where(set) + ". Make the member with the data the leader, and run there:"));
+              "",
+              "  ",
+              where(set) + ". Move leadership to the host with the data. On that host, run:"));
       out.append(Prose.of("  ", "  ", "ssyncdctl data start " + set.path("name").asText()));
     }
     for (JsonNode name : set.path("failing")) {
@@ -63,7 +65,7 @@ final class DataText {
     JsonNode last = generations.path(generations.size() - 1);
     return generations.isEmpty()
         ? ""
-        : ", newest generation "
+        : ", newest snapshot "
             + last.path("name").asText()
             + " taken at "
             + Ages.second(last.path("at"));

@@ -19,7 +19,7 @@ import picocli.CommandLine.ParentCommand;
     },
     footer = {
       "",
-      "Secret session keys are hidden, as are all session keys of services missing",
+      "Secret session keys are hidden. So are the keys of any service that is missing",
       "from this host's pound.cfg.",
       "",
       "Examples:",

@@ -66,7 +66,8 @@ final class DrainCommand implements Callable<Integer> {
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
       tool.printUtf8(
-          "The daemon on this host is shutting down without a confirmed successor (--force).\n");
+          "The daemon on this host is shutting down because of --force.\n"
+              + "No other member has confirmed that it took over.\n");
     }
     if (answer.result().hasNonNull("forced")) {
       tool.err().println(Foreign.shown(answer.result().path("forced").asText()));

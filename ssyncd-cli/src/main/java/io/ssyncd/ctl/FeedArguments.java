@@ -26,7 +26,7 @@ final class FeedArguments {
       index = "1",
       arity = "0..1",
       paramLabel = "FARM",
-      description = "The name of the farm. Only the record kind http requires a farm.")
+      description = "The name of the farm. Required after http; omit it after recent or nft.")
   private @Nullable String farm;
 
   String kind() {

@@ -16,7 +16,7 @@ import picocli.CommandLine.ParentCommand;
     description = {
       "Compares local files with a published version or another member.",
       "A plus marks lines that only this host has, and a minus marks lines that this host lacks."
-          + " Files that only their owner may read are listed without their content."
+          + " The content of private files (readable only by their owner) is hidden."
     },
     footer = {
       "",

@@ -17,7 +17,7 @@ final class FilesDiffText {
         Prose.of(
             "",
             "  ",
-            "These files were not compared, because this host cannot publish them: "
+            "These files were not compared, because this host cannot replicate them: "
                 + diff.path("withheld").asText());
     return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
   }

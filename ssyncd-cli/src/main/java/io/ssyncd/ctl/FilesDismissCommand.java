@@ -14,8 +14,8 @@ import picocli.CommandLine.ParentCommand;
     description = {
       "Clears the files-displaced warning of a file set on all members.",
       "That warning reports local edits that were overwritten and saved as conflict copies. The"
-          + " copies stay in .ssyncd/aside. ssyncd deletes the oldest ones according to the file"
-          + " set's keep setting."
+          + " copies stay in .ssyncd/aside. The file set's keep setting decides when ssyncd deletes"
+          + " the oldest copies."
     },
     footer = {
       "",

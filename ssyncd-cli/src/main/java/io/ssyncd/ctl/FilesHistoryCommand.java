@@ -19,7 +19,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl files history haproxy",
       "  ssyncdctl files history haproxy certs/shop.pem   list changes to one file",
       "",
-      "Exit codes: 0 success; 1 the file is in no stored version; 65 no such file set."
+      "Exit codes: 0 success; 1 no stored version has the file; 65 no such file set."
     })
 final class FilesHistoryCommand implements Callable<Integer> {
   @ParentCommand private @Nullable FilesCommand parent;

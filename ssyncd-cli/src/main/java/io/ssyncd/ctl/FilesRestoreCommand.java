@@ -50,8 +50,8 @@ final class FilesRestoreCommand implements Callable<Integer> {
   @Option(
       names = "--last-known",
       description =
-          "Restore the newest version that this host has stored, and leave the other members"
-              + " unchanged. Works without a quorum.")
+          "Restore the newest version of the file set that this host has stored, and leave the"
+              + " other members unchanged. Works without a quorum.")
   private boolean lastKnown;
 
   @Option(names = "--yes", description = "Skip the confirmation prompt.")
@@ -62,7 +62,8 @@ final class FilesRestoreCommand implements Callable<Integer> {
     if (lastKnown && version.isPresent()) {
       throw new ParameterException(
           spec.commandLine(),
-          "--last-known always restores the newest local version, so omit VERSION");
+          "--last-known restores the newest version of the file set that this host has stored, so"
+              + " omit VERSION");
     }
     Main tool = Objects.requireNonNull(parent).main();
     String what = version.map(number -> "version " + number).orElse("the previous version");

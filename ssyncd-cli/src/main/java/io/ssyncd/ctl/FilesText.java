@@ -95,8 +95,9 @@ final class FilesText {
         "",
         "  ",
         switch (end.path("result").asText()) {
-          case "live" -> "Published: " + version + " is live on all reachable members.";
-          case "unchanged" -> "No changes: the files are equal to the live " + version + ".";
+          case "live" -> "Published: " + version + " is in use on all reachable members.";
+          case "unchanged" ->
+              "No changes: the files are equal to " + version + ", which is already in use.";
           case "dry-run" ->
               "Dry run: all reachable members would accept the files. Nothing has changed.";
           case "last-known" -> "Restored " + version + " on this host only.";
@@ -105,7 +106,7 @@ final class FilesText {
                   + because
                   + (end.path("base").asLong() == 0
                       ? ". No earlier version exists, so the new files stay in place. Each other"
-                            + " member has saved its previous files in .ssyncd/aside."
+                          + " member has saved its previous files in .ssyncd/aside."
                       : ". The members return to the previous version; check with ssyncdctl files"
                           + " status. The rejected edits are kept as conflict copies.");
           default -> "REFUSED" + because + ". No member's live files have changed.";
@@ -125,7 +126,9 @@ final class FilesText {
               "  ",
               member.hasNonNull("error")
                   ? copies + " NOT dismissed: " + member.path("error").asText()
-                  : copies + " dismissed; the files stay in .ssyncd/aside until they are pruned"));
+                  : copies
+                      + " dismissed; the files stay in .ssyncd/aside until ssyncd deletes them as"
+                      + " the oldest copies"));
     }
     return out.isEmpty()
         ? Prose.of(
@@ -161,7 +164,7 @@ final class FilesText {
           .append(rows - MOST_ROWS)
           .append(" older versions; use -o json to list all\n");
     }
-    return rows == 0 ? "No stored version was found.\n" : out.toString();
+    return rows == 0 ? "No stored version of the file set was found.\n" : out.toString();
   }
 
   private static String became(JsonNode version, long current) {

@@ -15,7 +15,7 @@ import picocli.CommandLine.ParentCommand;
 @Command(
     name = "write",
     description = {
-      "Publishes this host's files to all reachable members.",
+      "Publishes this host's copy of a file set to reachable members.",
       "Every member validates the files first. Then the members reload the service that uses the"
           + " files, one member at a time. If one member fails, all roll back. Use this command for"
           + " the first version of a file set. Later edits are published automatically, unless the"

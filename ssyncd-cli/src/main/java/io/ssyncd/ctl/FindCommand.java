@@ -20,7 +20,7 @@ import picocli.CommandLine.ParentCommand;
     },
     footer = {
       "",
-      "KEY is a session key, or the hidden-... name that show prints for a secret key.",
+      "KEY is a session key, or the hidden-... alias from ssyncdctl show.",
       "Write non-printable bytes as \\xNN. Secret keys are never printed. Only root and",
       "the group in control.secrets can search by a secret session key.",
       "",
@@ -86,7 +86,7 @@ final class FindCommand implements Callable<Integer> {
             + Ages.second(since.path("at"));
     if (!since.path("certain").asBoolean()) {
       said +=
-          ", or possibly before index "
+          "; first assigned possibly before index "
               + log.path("from").asLong()
               + " (the oldest entry in the Raft log)";
     }

@@ -33,8 +33,8 @@ final class Headline {
       return "Replication works. This daemon's release does not report readiness for a failover.";
     }
     if (!ReadinessVerdicts.plannedCosts(status).isEmpty()) {
-      return "Replication works, but a failover would have the known costs (side effects) listed"
-                 + " below.";
+      return "Replication works, but a failover would have known costs. They are listed"
+          + " below.";
     }
     return status.path("data").isEmpty()
         ? "A failover now would lose nothing."

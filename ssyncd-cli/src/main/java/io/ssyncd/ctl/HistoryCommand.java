@@ -18,7 +18,7 @@ import picocli.CommandLine.ParentCommand;
     description = {
       "Lists the past changes to a client's records.",
       "The history goes back as far as this member's Raft log. Each line gives the log index, the"
-          + " time by the leader's clock, and the new value."
+          + " time of the change on the leader's clock, and the record's new value."
     },
     footer = {
       "",

@@ -17,8 +17,9 @@ import picocli.CommandLine.ParentCommand;
     sortOptions = false,
     description = {
       "Imports sessions and xt_recent entries from the C++ ssyncd.",
-      "Run the command on the leader, which connects to the legacy master as its backup. By"
-          + " default, the command imports the legacy master's current records and exits.",
+      "Run the command on the leader. The leader connects to the C++ master (the legacy master) and"
+          + " acts as that master's backup. By default, the command imports the legacy master's"
+          + " current records and exits.",
       ""
     },
     footer = {

@@ -24,7 +24,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Examples:",
       "  ssyncdctl maintenance on    run before you work on this host's Pound",
-      "  ssyncdctl maintenance off   let this member serve again",
+      "  ssyncdctl maintenance off   let this member serve clients again",
       "",
       "Exit codes: 0 success; 75 no other member took over. The error message gives",
       "the reason."
@@ -81,7 +81,7 @@ final class MaintenanceCommand implements Callable<Integer> {
     if (tool.json()) {
       tool.printJson(answer.result());
     } else if (to == To.OFF) {
-      tool.printUtf8("Maintenance mode is off. This member can serve again.\n");
+      tool.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
     } else {
       tool.printUtf8(
           (successor.isEmpty() ? "" : Foreign.shown(successor) + " is serving. ")

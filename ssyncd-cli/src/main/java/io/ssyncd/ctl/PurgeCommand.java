@@ -139,7 +139,7 @@ final class PurgeCommand implements Callable<Integer> {
     line(
         out,
         result.path("stays"),
-        "NOT REMOVED from these places, so the records will be replicated again: ");
+        "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }
 

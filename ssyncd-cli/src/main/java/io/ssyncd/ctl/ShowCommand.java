@@ -20,7 +20,7 @@ import picocli.CommandLine.ParentCommand;
     },
     footer = {
       "",
-      "Session keys of BASIC services contain passwords, so they are hidden. Keys of",
+      "Pound's BASIC session keys contain passwords, so they are hidden. Keys of",
       "services that are missing from this host's pound.cfg are hidden too. Control",
       "characters are printed as \\xNN, and -o json gives the exact bytes.",
       "",
@@ -46,8 +46,8 @@ final class ShowCommand implements Callable<Integer> {
       converter = KindWord.OrMode.class,
       completionCandidates = KindWord.OrMode.class,
       description =
-          "The record kind to list. The word mode prints this member's role instead: master or"
-              + " backup.")
+          "The record kind to list. With the argument mode, the command prints this member's role"
+              + " instead: master or backup.")
   private String what = KindWord.OrMode.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

@@ -72,7 +72,7 @@ final class SnapshotRestoreCommand implements Callable<Integer> {
           .println(
               "restored "
                   + SavedFile.describe(answer.result())
-                  + "; newer records kept: "
+                  + "; records kept because they are newer than the file: "
                   + answer.result().path("kept").asLong());
     }
     return answer.exit();

@@ -20,12 +20,12 @@ import picocli.CommandLine.Spec;
     name = "switch",
     description = {
       "Moves leadership to this member or away from it.",
-      "switch master makes this member the leader. switch backup hands leadership over to another"
-          + " member."
+      "`switch master` makes this member the leader. `switch backup` hands leadership over to"
+          + " another member."
     },
     footer = {
       "",
-      "The command waits for a successor that is catching up. It refuses a successor",
+      "If the next leader is still catching up, the command waits. It refuses a member",
       "that is less ready to serve clients than the current leader.",
       "",
       "Examples:",
@@ -104,7 +104,7 @@ final class SwitchCommand implements Callable<Integer> {
     if (answer.result().hasNonNull("forced")) {
       tool.err()
           .println(
-              "ssyncdctl: Switched although "
+              "ssyncdctl: Leadership was transferred because of --force, although "
                   + Foreign.shown(answer.result().path("forced").asText())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");

@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "top",
     description = {
-      "Shows rates, lag, record counts and leader changes live.",
+      "Monitors replication rates, lag, record counts and elections.",
       "Press q to quit. Without a terminal, or with --once, the command prints one report."
     },
     footer = {

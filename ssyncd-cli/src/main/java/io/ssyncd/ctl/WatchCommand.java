@@ -27,7 +27,7 @@ import picocli.CommandLine.ParentCommand;
       "  ssyncdctl watch 10.0.0.7                   watch one client",
       "  ssyncdctl watch --op delete --op clear     watch removals only",
       "",
-      "Exit codes: 0 the number of changes in --count was reached; 69 the daemon has",
+      "Exit codes: 0 the limit set with --count was reached; 69 the daemon has",
       "stopped; 75 the output fell behind, or the daemon closed the connection to",
       "admit a newer client."
     })

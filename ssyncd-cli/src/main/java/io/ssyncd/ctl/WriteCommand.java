@@ -41,8 +41,8 @@ final class WriteCommand implements Callable<Integer> {
       converter = KindWord.OrAll.class,
       completionCandidates = KindWord.OrAll.class,
       description =
-          "The record kind to write to this host's Pound or kernel. The word all selects every"
-              + " kind.")
+          "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
+              + " nftables map elements (nft), or all of them.")
   private String what = KindWord.OrAll.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)

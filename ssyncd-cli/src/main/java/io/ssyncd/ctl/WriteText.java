@@ -112,7 +112,8 @@ final class WriteText {
             report.path("index").asLong(),
             report.path("durationMs").asLong(),
             report.path("lastKnown").asBoolean()
-                ? ", local replica last known to be current "
+                ? "; the records come from the local replica, which was last known to be up to date"
+                      + " "
                     + age(report.path("stateAgeMs").asLong())
                 : ""));
     for (JsonNode scope : report.path("scopes")) {

@@ -26,7 +26,7 @@ class DataTextTest {
     assertThat(DataText.status(JsonText.read("{\"sets\": " + SETS + "}")))
         .isEqualTo(
             """
-            www: live on lb1, newest generation 7-812 taken at 2026-01-01T12:04:10Z
+            www: live on lb1, newest snapshot 7-812 taken at 2026-01-01T12:04:10Z
               live from 3-9, 40 s old
 
             MEMBER             UP  REPLICA  GENERATION                   AGE  BYTES BEHIND
@@ -37,7 +37,7 @@ class DataTextTest {
 
             old: NOT LIVE, was last live on lb3
 
-            new: NOT STARTED. Make the member with the data the leader, and run there:
+            new: NOT STARTED. Move leadership to the host with the data. On that host, run:
               ssyncdctl data start new
             """);
   }

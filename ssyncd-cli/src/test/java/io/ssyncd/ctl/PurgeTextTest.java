@@ -43,7 +43,7 @@ class PurgeTextTest {
         .isEqualTo(
             "purged 1 record: custom cellar 1\n"
                 + "Erased from disk on: lb1\n"
-                + "NOT REMOVED from these places, so the records will be replicated again: custom"
-                + " cellar\n");
+                + "NOT REMOVED from these local tables, so the records will be replicated again:"
+                + " custom cellar\n");
   }
 }
