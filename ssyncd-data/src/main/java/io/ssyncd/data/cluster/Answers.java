@@ -51,8 +51,8 @@ final class Answers implements StreamServer.Answers {
               .orElseThrow(
                   () ->
                       new IOException(
-                          "a transfer was requested before the sender had offered a dataset"
-                              + " snapshot"))
+                          "a member requested a dataset transfer without first asking the sending"
+                              + " member which snapshot it offers"))
               .send(new Offer.Request(in.readUTF(), in.readUTF(), in.readUTF()), to);
       default ->
           throw DataException.refused(

@@ -41,7 +41,8 @@ final class CatalogueTable {
 
   Outcome apply(byte[] entry, long epoch) {
     if (entry.length > 0 && (entry[0] & 0xFF) > Codec.FORMAT) {
-      throw new UnsupportedEntryException("dataset log entry in format " + (entry[0] & 0xFF));
+      throw new UnsupportedEntryException(
+          "a Raft log entry for a dataset has the unsupported format " + (entry[0] & 0xFF));
     }
     try {
       DataInput in = Codec.fields(entry);

@@ -102,8 +102,8 @@ public final class ClusterData implements ClusterService, Datasets {
     throw DataException.refused(
         "no preserved copy has that name on "
             + member.member()
-            + ". To list the names, run ssyncdctl data on the member that shows the warning"
-            + " data-aside");
+            + ". A member that has preserved copies shows the warning data-aside. Run ssyncdctl"
+            + " data on that member to list them");
   }
 
   @Override

@@ -99,8 +99,8 @@ final class CopyAge {
     tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
     return tooOld
         ? behind(
-            "the replica is older than expected (the data.every interval plus the duration of one"
-                + " transfer)",
+            "the replica is older than expected: it lags by more than the snapshot interval"
+                + " (data.every) plus one transfer",
             failing || stalled)
         : Readiness.READY;
   }

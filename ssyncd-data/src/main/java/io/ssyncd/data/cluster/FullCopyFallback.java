@@ -49,8 +49,8 @@ final class FullCopyFallback {
         case FAILED, BASE_DIFFERS -> failures += full ? 0 : 1;
         case REFUSED, FULL, BUSY ->
             log.debug(
-                "Dataset {}: not falling back to a full copy, which would fail for the same"
-                    + " reason.",
+                "Dataset {}: the transfer failed. ssyncd does not try a full copy instead, because"
+                    + " it would fail with the same error.",
                 set,
                 e);
       }

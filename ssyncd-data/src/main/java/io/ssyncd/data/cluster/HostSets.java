@@ -197,7 +197,7 @@ final class HostSets {
           HAND_OVER.minusNanos(System.nanoTime() - began))) {
         throw new IOException(
             heir
-                + " has not received generation "
+                + " has not received snapshot "
                 + last.name()
                 + " of dataset "
                 + set
@@ -214,7 +214,8 @@ final class HostSets {
       throw new IOException(
           "leadership was handed to "
               + heir
-              + ", but not all datasets are live on that member yet. See ssyncdctl data");
+              + ", but not all datasets are live (writable) on that member yet. See ssyncdctl"
+              + " data");
     }
   }
 

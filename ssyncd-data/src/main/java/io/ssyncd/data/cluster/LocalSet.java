@@ -88,8 +88,9 @@ final class LocalSet {
       disk.takeDown(catalogue.epoch());
     } catch (DataException e) {
       log.warn(
-          "Dataset {} could not be taken offline. Further writes will go into a preserved copy and"
-              + " will not be replicated: {}",
+          "Dataset {} could not be taken offline on this member. Further writes to it will not be"
+              + " replicated; ssyncd will keep them in a separate local copy (a preserved copy)."
+              + " Cause: {}",
           name,
           e.getMessage());
       return capture(catalogue, true);
@@ -148,9 +149,10 @@ final class LocalSet {
       throws IOException {
     if (!head(held).equals(to)) {
       log.warn(
-          "Dataset {}: moving {} to a preserved copy.",
+          "Dataset {}: moving {} out of the dataset into a preserved copy, which is not"
+              + " replicated.",
           name,
-          to.map(last -> "the local changes after generation " + last.name())
+          to.map(last -> "the local changes made after snapshot " + last.name())
               .orElse("all local data"));
       disk.rewind(to.map(Snapshot::name).orElse(null), catalogue.epoch());
     }
@@ -162,7 +164,7 @@ final class LocalSet {
     disk.pull(generation.name(), offered.offer(), catalogue.epoch());
     if (!disk.snapshots().contains(generation.snapshot())) {
       throw new IOException(
-          "generation " + generation.name() + " is incomplete after the transfer");
+          "dataset snapshot " + generation.name() + " is incomplete after the transfer");
     }
     log.debug("Dataset {}: received generation {}.", name, generation.name());
     return generation;
@@ -205,8 +207,8 @@ final class LocalSet {
         DataException.Reason.FULL,
         facts.freeBytes() / 1_000_000
             + " MB of free space is less than data.min-free. Old snapshots are being deleted, and"
-            + " replication is paused. Deleting files frees no space until you replace the"
-            + " snapshots that hold them: run ssyncdctl data snapshot and ssyncdctl data pull");
+            + " replication is paused. If you delete files, the latest snapshots still hold their"
+            + " data. To free that space, run ssyncdctl data snapshot and ssyncdctl data pull");
   }
 
   private static List<GenerationName> before(Generation whole, List<Snapshot> held) {

@@ -149,13 +149,14 @@ final class SetLoop {
     if (!catalogue.live().equals(cluster.self)) {
       if (!facts.obstacles().isEmpty() || (last != null && follower.isLivePathBlocked())) {
         return Readiness.unavailable(
-            "the dataset would fail to go live on this member after a failover (data-failed)");
+            "the dataset would fail to go live (become writable) if this member became leader"
+                + " (data-failed)");
       }
       if (incomplete) {
         copy =
             copy.worse(
                 Readiness.notReady(
-                    "the replica lacks the subvolumes or mounts below the live dataset on "
+                    "the replica lacks the subvolumes or mounts that are nested in the dataset on "
                         + catalogue.live()
                         + " (data-nested)"));
       }
@@ -163,7 +164,10 @@ final class SetLoop {
     return inspected
         ? copy
         : copy.worse(
-            Readiness.catchingUp("the replica has not been inspected yet", 0, Duration.ZERO));
+            Readiness.catchingUp(
+                "ssyncd has not yet checked this member's replica of the dataset",
+                0,
+                Duration.ZERO));
   }
 
   /** Some leader has it live. */
@@ -231,7 +235,10 @@ final class SetLoop {
           Generation newest = cluster.started(name).newest();
           if (cluster.started(name).live().equals(cluster.self)) {
             throw DataException.refused(
-                "dataset " + name + " is live on this member, so there is nothing to pull");
+                "dataset "
+                    + name
+                    + " is live on this member (this is the writable copy), so there is nothing to"
+                    + " pull");
           }
           wake();
           for (int i = 0; i < 2; i++) { // the first may finish an earlier generation
@@ -242,7 +249,7 @@ final class SetLoop {
             }
           }
           throw new IOException(
-              "generation "
+              "dataset snapshot "
                   + newest.name()
                   + " is not available yet, because the leader has not made the dataset writable or"
                   + " taken a snapshot of it. Try again later");
@@ -290,7 +297,11 @@ final class SetLoop {
         () -> {
           awaitWriters(() -> epoch < cluster.epoch());
           if (epoch < Math.max(cluster.epoch(), releasedTo)) {
-            throw new IOException("the request comes from a former leader (epoch " + epoch + ")");
+            throw new IOException(
+                "the request comes from a former leader; another leader has taken over (the request"
+                    + " has epoch "
+                    + epoch
+                    + ")");
           }
           releasedTo = epoch;
           liveIn = 0;
@@ -436,14 +447,14 @@ final class SetLoop {
       liveIn = 0;
       unfit = local.disk.liveId() == null;
       throw DataException.refused(
-          "the live dataset was deleted or replaced. To replicate the data that is now in its"
-              + " place, run ssyncdctl data start "
+          "the live dataset (the writable copy) was deleted or replaced. To replicate the data that"
+              + " is now at its path, run ssyncdctl data start "
               + name
               + " --force");
     }
     if (liveIn != now.epoch()) {
       catalogue = takeOver(catalogue, now.epoch());
-      log.info("Dataset {} is live on this member ({}).", name, catalogue.origin());
+      log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
       liveIn = now.epoch();
       hasData = true;
       writers.live(name);
@@ -516,8 +527,8 @@ final class SetLoop {
     if (now == null) {
       throw new IOException(
           cluster.self
-              + " is not the leader, and a dataset is live only on the leader. Run the command on"
-              + " the leader, or run ssyncdctl switch master first");
+              + " is not the leader, and a dataset is live (writable) only on the leader. Run the"
+              + " command on the leader, or run ssyncdctl switch master first");
     }
     return now;
   }

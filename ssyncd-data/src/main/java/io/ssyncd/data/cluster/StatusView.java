@@ -185,8 +185,8 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
           WarningCatalogue.DATA_ASIDE.with(
               "dataset "
                   + set
-                  + ": this member preserved data that may be missing from the live dataset. The"
-                  + " preserved copies are in data.sets."
+                  + ": this member kept copies of local data that may be missing from the leader's"
+                  + " dataset. The preserved copies are in data.sets."
                   + set
                   + ".copies: "
                   + String.join(", ", facts.aside())));
@@ -208,15 +208,15 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
                     + set
                     + ": this standby has local files at "
                     + some(facts.strays())
-                    + ". They are not replicated, and a failover will move them to a preserved"
-                    + " copy."));
+                    + ". They are not replicated, and if this member takes over, ssyncd will move"
+                    + " them out of the way into a preserved copy."));
       }
       if (!facts.obstacles().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_FAILED.with(
                 "dataset "
                     + set
-                    + " would fail to go live on this member: "
+                    + " would fail to go live (become writable) on this member: "
                     + some(facts.obstacles())));
       }
     }

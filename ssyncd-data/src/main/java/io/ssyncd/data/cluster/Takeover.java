@@ -138,8 +138,8 @@ final class Takeover {
             throw e;
           }
           log.warn(
-              "Dataset {}: cannot pull from {}, so the dataset goes live here and lacks any newer"
-                  + " data that only that member has: {}",
+              "Dataset {}: cannot pull the latest data from {}. This member makes its own replica"
+                  + " writable, although it may be older. Cause: {}",
               local.name,
               member,
               e.getMessage());

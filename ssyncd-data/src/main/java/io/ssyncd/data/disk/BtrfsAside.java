@@ -63,8 +63,8 @@ final class BtrfsAside {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
       log.debug(
-          "The files at the dataset's path cannot be moved into another btrfs subvolume, so their"
-              + " preserved copy is placed next to that path.",
+          "Cannot move the files at the dataset's path to the directory for preserved copies, which"
+              + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
           e);
       // The link comes first, so that a crash cannot leave the data unreported.
       Files.createSymbolicLink(entry, besideLive(entry));
@@ -79,7 +79,7 @@ final class BtrfsAside {
 
   /** Sets aside data whose proof does not hold, and logs the reason. */
   void keep(Path path, DeletionProof failed, long epoch) throws IOException {
-    log.warn("{}. It is now a preserved copy; see ssyncdctl data.", failed);
+    log.warn("{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", failed);
     keep(path, epoch);
   }
 

@@ -99,7 +99,9 @@ final class RetiredSubvolume {
   /** Returns the reasons why a snapshot may not hold all that the subvolume has or will have. */
   private List<String> contentsAndWriters(Path subvolume) throws IOException {
     if (!SubvolumeUsers.areVisible()) {
-      return List.of("the daemon cannot detect writers without CAP_SYS_PTRACE");
+      return List.of(
+          "the daemon lacks CAP_SYS_PTRACE and cannot tell whether a process still writes to the"
+              + " subvolume");
     }
     if (!subvolumes.nested(subvolume).isEmpty()) {
       return List.of("it contains subvolumes");

@@ -57,7 +57,10 @@ final class ZfsAside {
   void keepSnapshots(List<ZfsPart> tree, GenerationName name, DeletionProof failed)
       throws IOException {
     String item = pool.aside.lost(name.epoch(), pool.takenNames());
-    log.warn("{}. It is now the preserved copy {}; see ssyncdctl data.", failed, item);
+    log.warn(
+        "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
+        failed,
+        item);
     for (int i = tree.size() - 1; i >= 0; i--) {
       ZfsPart part = tree.get(i);
       if (part.snapshot(name).isPresent()) {

@@ -47,13 +47,15 @@ final class ZfsDeletion {
               .unless(notFromTransfer(part.ours(), copy));
       proof =
           part.path().isEmpty()
-              ? proof.unless(part.own().contains("mountpoint"), "it was given a mount point")
+              ? proof.unless(
+                  part.own().contains("mountpoint"), "its ZFS mountpoint property has been set")
               : proof.unless(changes(part));
     }
     if (proof.holds()) {
       zfs.destroy(proof, "destroy", "-r", pool.incoming);
     } else {
-      log.warn("{}. It is now a preserved copy; see ssyncdctl data.", proof);
+      log.warn(
+          "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", proof);
       pool.setAside(pool.incoming, epoch);
     }
   }
@@ -128,9 +130,9 @@ final class ZfsDeletion {
     for (Mark each : snapshots) {
       GenerationName name = each.generation().orElse(null);
       if (name == null || name.epoch() == 0) {
-        doubts.add(each.name() + " is not a generation");
+        doubts.add(each.name() + " is not a snapshot that ssyncd replicates");
       } else if (!copy.isEmpty() && copy.get(0).snapshot(name).isPresent()) {
-        doubts.add(each.name() + " belongs to a completely transferred snapshot of the dataset");
+        doubts.add(each.name() + " comes from a completed transfer, not from an interrupted one");
       }
     }
     return doubts;

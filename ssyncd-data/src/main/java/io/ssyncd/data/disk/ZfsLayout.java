@@ -166,7 +166,9 @@ final class ZfsLayout {
       List<String> changes = deletion.changes(part);
       if (!changes.isEmpty()) {
         log.warn(
-            "{} becomes a preserved copy, because {}.", top.name(), String.join(", and ", changes));
+            "ssyncd keeps {} as a preserved copy, which is not replicated, because {}.",
+            top.name(),
+            String.join(", and ", changes));
         pool.setAside(top.name(), epoch);
         return;
       }

@@ -75,7 +75,10 @@ final class ZfsMountPoints {
     if (!pool.exists(above)) {
       obstacles.add(above + " does not exist");
     } else if (!tree.isEmpty() && points.isEmpty() && !tree.get(0).own().contains("mountpoint")) {
-      obstacles.add("no dataset would be mounted, because " + above + " has no mount point");
+      obstacles.add(
+          "the dataset could not be mounted on this member, because its ZFS parent "
+              + above
+              + " has no mount point");
     }
     tree.stream()
         .filter(part -> part.value("keystatus").equals("unavailable"))

@@ -84,8 +84,8 @@ final class ZfsOffer implements Offer {
               .orElseThrow(
                   () ->
                       DataException.refused(
-                          "the requested base snapshot was not offered for an incremental"
-                              + " transfer"));
+                          "the receiving member requested an incremental transfer from a base"
+                              + " snapshot that the sender did not offer"));
       send.addAll(List.of("-i", base.name()));
     }
     send.add(part.at(name));

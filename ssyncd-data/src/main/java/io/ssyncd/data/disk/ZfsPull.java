@@ -101,7 +101,8 @@ final class ZfsPull {
         throw e;
       }
       log.warn(
-          "The ZFS replica was modified locally, so it becomes a preserved copy: {}",
+          "The ZFS replica was modified locally. ssyncd keeps it as a preserved copy and no longer"
+              + " uses it as the replica: {}",
           e.getMessage());
       dropPartial(pool, epoch);
       layout.rewind(common.get().generation().orElseThrow(), epoch);

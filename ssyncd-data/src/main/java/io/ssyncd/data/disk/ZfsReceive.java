@@ -78,7 +78,7 @@ final class ZfsReceive {
             "another tool took a snapshot during the transfer, so ZFS rejects the transfer. Exclude"
                 + " "
                 + pool.copies
-                + " from that tool: "
+                + " from that tool's snapshots. Details: "
                 + obstacle);
       }
       if (atEnd != null && !atEnd.containsAll(snapshots(target))) {

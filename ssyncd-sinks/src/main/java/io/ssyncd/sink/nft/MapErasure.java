@@ -89,7 +89,7 @@ final class MapErasure {
     throw new IOException(
         "the nftables map could not be cleared: after "
             + lost
-            + " deletions, it still has elements from before the clearing began");
+            + " deletions, some of its old elements remain");
   }
 
   private static boolean isNewer(MapShape map, Element each, long thanMs) {

@@ -193,8 +193,8 @@ final class MapWrite {
             "remove",
             () ->
                 ElementText.of(map, here)
-                    + ": the element was deleted from the replicated state, and its client has sent"
-                    + " no packet to this host since that deletion");
+                    + ": the element was deleted from the replicated state, and the client has not"
+                    + " used this host since then");
       } else {
         tally.extra(1);
         planned(
@@ -218,7 +218,9 @@ final class MapWrite {
   private String because(@Nullable Element here) {
     return here == null
         ? "the element is missing from the local map"
-        : "the local element (" + ElementText.value(map, here) + ") is older";
+        : "the local element ("
+            + ElementText.value(map, here)
+            + ") is older than the replicated one";
   }
 
   /** Packets go on all the while: what they made of an element since is no mismatch. */

@@ -30,7 +30,7 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
             missing(
                 "nft.maps",
                 glob,
-                "this member can neither replicate nor restore that map's elements"));
+                "this member can neither replicate nor restore the elements of the missing map"));
       }
       for (String set : new TreeSet<>(config.backends().values())) {
         if (!names.contains(set)) {

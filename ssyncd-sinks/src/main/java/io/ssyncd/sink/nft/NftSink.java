@@ -257,8 +257,8 @@ public final class NftSink implements SessionSink {
           recent.strangers(map, order.table()),
           "the map accepts only "
               + map.key()
-              + " keys, so ssyncd skips the clients of the other IP version in the xt_recent tables"
-              + " "
+              + " keys, so ssyncd skips clients of the other IP version (IPv4 or IPv6) when it"
+              + " converts the xt_recent tables "
               + recent
               + "; add a map for that IP version to nft.from-recent");
     }

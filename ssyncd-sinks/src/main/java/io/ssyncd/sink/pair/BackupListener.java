@@ -109,7 +109,8 @@ public final class BackupListener implements AutoCloseable {
       thread.execute(this::lookAfterAll);
     } catch (RejectedExecutionException e) {
       log.debug(
-          "Skipped a periodic check of the port for legacy backups, because that port is closed.",
+          "Skipped checking whether to serve legacy backups, because the listener for them has been"
+              + " shut down.",
           e);
     }
   }

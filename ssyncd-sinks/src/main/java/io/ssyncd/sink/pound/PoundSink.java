@@ -359,9 +359,9 @@ public final class PoundSink implements SessionSink {
     if (order.routine() && !order.serving() && !telling) {
       throw new FencedException(
           feed
-              + ": writing sessions to Pound was skipped: Pound has sent no session events since an"
-              + " earlier, interrupted write, so ssyncd cannot tell yet whether clients are using"
-              + " it");
+              + ": writing sessions to Pound was skipped. Pound has sent no session events since an"
+              + " earlier, interrupted write. Without events, ssyncd cannot tell yet whether Pound"
+              + " is serving clients");
     }
     return now;
   }
@@ -393,7 +393,7 @@ public final class PoundSink implements SessionSink {
               + count
               + " sessions that are not in the replicated state. "
               + (link.config().adopt() == Adopt.NEWER
-                  ? "They will be added to it if this member becomes leader."
+                  ? "These sessions will be replicated if this member becomes leader."
                   : "They are not replicated until their clients send another request (http.adopt ="
                       + " never)."));
     }

@@ -23,8 +23,8 @@ final class TableNotes {
 
   void noClock(IOException why) {
     tally.note(
-        "ssyncd cannot restore the age of xt_recent entries, so it writes only the entries that the"
-            + " table lacks, with the current time as their last-seen time. Cause: "
+        "ssyncd cannot restore the age of xt_recent entries. It writes only the entries that the"
+            + " kernel table lacks, and marks them as last seen now. Cause: "
             + why.getMessage());
   }
 
@@ -104,7 +104,7 @@ final class TableNotes {
     if (in.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
       tally.note(
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"
-              + " are written.");
+              + " are written to the kernel.");
     }
     long elsewhere = plan.stale().size() - plan.overstayed() - plan.forgotten();
     if (elsewhere > 0) {

@@ -110,7 +110,8 @@ final class NftSession implements Runnable {
 
   @Override
   public void run() {
-    String activity = reporter.isStandby() ? "in standby mode" : "for changes to replicate";
+    String activity =
+        reporter.isStandby() ? "while this member is a standby" : "for changes to replicate";
     log.info("Started scanning the nftables maps {} {}.", config.maps(), activity);
     health.clear(WarningCatalogue.TABLE_EMPTIED.code());
     health.clear("deletions");

@@ -117,8 +117,8 @@ final class ProgramMaps implements NftMaps {
     }
     throw new IOException(
         map.name()
-            + ": the nft program cannot read the requested elements, because one of them expired"
-            + " during every attempt");
+            + ": the nft program cannot read the requested elements, because on each attempt one of"
+            + " them expired before nft could read it");
   }
 
   private void print(MapShape map, String command, Consumer<Element> each) throws IOException {

@@ -22,9 +22,10 @@ final class ImportNotes {
               + " jiffies per second (--hz). "
               + (time.anchored()
                   ? "The entries may appear up to 2 s younger than they are."
-                  : "The entries appear younger than they are: no client arrived during the import,"
-                        + " so ssyncd could not learn the legacy master's current jiffies and used"
-                        + " the newest entry's timestamp instead."));
+                  : "The entries appear younger than they are, because their ages are counted from"
+                      + " the newest entry instead of from now. ssyncd learns the legacy master's"
+                      + " current jiffies only when a client arrives, and no client arrived"
+                      + " during the import."));
     }
     time.measured()
         .ifPresent(

@@ -132,8 +132,8 @@ public final class Reporter {
     if (!intake.offer(mutation) && !dropped) {
       dropped = true;
       log.info(
-          "The queue of changes waiting for the Raft log is full, so changes of {} records were"
-              + " dropped. A full resync will follow when the queue drains.",
+          "The queue of changes waiting for the Raft log is full, so changes to records of the kind"
+              + " {} were dropped. A full resync will follow when the queue drains.",
           mutation.scope().kind().word());
     }
     return true;

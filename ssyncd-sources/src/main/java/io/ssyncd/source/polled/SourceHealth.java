@@ -90,7 +90,7 @@ public final class SourceHealth {
             + table
             + " is so large that ssyncd scans it only every "
             + ms
-            + " ms. Its changes may be replicated that much later.";
+            + " ms. Replication of its changes may be delayed by up to that interval.";
     boolean unused = warn(WarningCatalogue.TABLE_SLOW.code(), table, text);
   }
 

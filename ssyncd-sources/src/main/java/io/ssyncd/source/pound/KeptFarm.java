@@ -59,9 +59,9 @@ final class KeptFarm {
       replace(file(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
-          "Farm {}: cannot save a copy of Pound's running configuration. If ssyncd restarts after"
-              + " pound.cfg is edited, it will not know which configuration Pound uses until Pound"
-              + " restarts too: {}",
+          "Farm {}: cannot save a copy of Pound's running configuration. If you edit pound.cfg and"
+              + " then restart ssyncd, restart Pound too, so that ssyncd knows which configuration"
+              + " Pound uses. Cause: {}",
           farm,
           e.toString());
     }

@@ -132,8 +132,8 @@ public final class RecentSource implements SessionSource {
     all.add(
         Figure.counter(
             "conntrack_hints",
-            "Number of times that conntrack events requested an early scan of the xt_recent"
-                + " tables.",
+            "Number of times that a new flow reported by conntrack requested a scan of the"
+                + " xt_recent tables ahead of schedule.",
             newFlows.hints()));
     all.add(
         Figure.counter(

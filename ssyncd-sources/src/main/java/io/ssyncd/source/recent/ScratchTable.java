@@ -46,7 +46,8 @@ final class ScratchTable implements JiffiesReader {
       throw new IOException(
           "cannot read the jiffies counter: the xt_recent table "
               + table
-              + " (recent.scratch-table) lacks the test entry that ssyncd just wrote");
+              + " (recent.scratch-table) lacks the test entry that ssyncd just wrote to obtain a"
+              + " kernel timestamp");
     }
     return new Reading(after, jiffies);
   }

@@ -54,7 +54,7 @@ final class SilentConntrack {
       if (isOff()) {
         warn("net.netfilter.nf_conntrack_events is 0");
       } else if (clients == CLIENTS && now - since >= NANOS) {
-        warn("no rule on this host uses conntrack, or the clients' packets are dropped");
+        warn("no rule on this host uses conntrack, or this host drops the clients' packets");
       }
     }
   }
