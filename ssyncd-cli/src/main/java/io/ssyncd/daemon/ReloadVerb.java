@@ -91,6 +91,10 @@ final class ReloadVerb implements Verb {
       ObjectNode result = take(SettingsFile.read(file));
       reply.result(result.path("failed").isEmpty() ? Exit.OK : Exit.REFUSED, result);
     } catch (SettingsException e) {
+      log.warn(
+          "{} is invalid and was not reloaded. The daemon cannot restart until you fix the errors"
+              + " that ssyncd --check lists.",
+          file);
       reply.error(
           Exit.CONFIGURATION,
           "the configuration file is invalid, so the daemon keeps its current settings. Fix the"

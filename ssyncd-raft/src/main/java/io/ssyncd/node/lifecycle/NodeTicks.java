@@ -288,9 +288,11 @@ public final class NodeTicks {
             .collect(Collectors.joining("; "));
     if (!now.equals(standing)) {
       standing = now;
-      log.warn(
-          "{}",
-          now.isEmpty() ? "The configuration file now matches the cluster's membership." : now);
+      if (now.isEmpty()) {
+        log.info("This member belongs to the cluster, and ssyncd.conf lists the same members.");
+      } else {
+        log.warn("{}", now);
+      }
     }
   }
 }

@@ -135,8 +135,8 @@ record MemberWarnings(
                         + known.member().name()
                         + ", its Pound would refuse the sessions of "
                         + String.join(", ", known.health().farms(FarmHealth.Problem.UNPREPARED))
-                        + ", and those clients would get new backends. Restarting that Pound"
-                        + " usually fixes this.",
+                        + ", and those clients would get new backends. Make sure that pound.cfg is"
+                        + " equal on all members, then restart that Pound.",
                     WarningField.MEMBER.is(known.member().name())));
   }
 

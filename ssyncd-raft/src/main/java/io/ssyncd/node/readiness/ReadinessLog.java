@@ -16,6 +16,10 @@ public final class ReadinessLog {
 
   /** Logs the changes since the previous call. One thread calls this. */
   public void update(Map<String, MemberReadiness> members) {
+    // The loss of the leader has its own warning, which this line must not repeat at that level.
+    logged.keySet().stream()
+        .filter(member -> !members.containsKey(member))
+        .forEach(member -> log.info("This member has lost contact with {}.", member));
     logged.keySet().retainAll(members.keySet());
     members.forEach(this::update);
   }

@@ -236,8 +236,8 @@ public final class StatusView {
   /** Until a majority was there once a node holds nothing that it could write. */
   private String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
     if (log.commitIndex() == 0) {
-      return "The cluster has not formed yet. A majority of the members must start and elect a"
-          + " leader.";
+      return "This member has not reached a leader since it started. A majority of the members must"
+                 + " be running and able to connect to each other.";
     }
     String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
     if (Members.majorityAnswers(all)
@@ -249,11 +249,10 @@ public final class StatusView {
           + config.log().self().text()
           + ".";
     }
-    return (Members.majorityAnswers(all)
-            ? "A majority of the members is reachable, but no changes are being committed. Check"
-                + " for slow hosts or disks."
-            : "A majority of the members is unreachable, so no changes can be committed.")
-        + " To restore sessions from the local replica, run ssyncdctl write all --last-known.";
+    return Members.majorityAnswers(all)
+        ? "A majority of the members is reachable, but no changes are being committed. Check"
+            + " for slow hosts or disks."
+        : "A majority of the members is unreachable, so no changes can be committed.";
   }
 
   private void twoNodes(List<Warning> warnings) {

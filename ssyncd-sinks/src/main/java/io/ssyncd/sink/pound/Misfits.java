@@ -196,16 +196,17 @@ final class Misfits {
   private static String explain(Reason reason) {
     String text =
         switch (reason) {
-          case RENAMED_SERVICE -> "their service has another name in this host's pound.cfg";
+          case RENAMED_SERVICE -> "their service has another name in that Pound's configuration";
           case AMBIGUOUS_SERVICE ->
-              "their service's name is ambiguous: this host's pound.cfg uses it several times on"
-                  + " one port";
-          case ADDRESS_CHANGED -> "their backend has another address in this host's pound.cfg";
-          case UNKNOWN_LISTENER -> "this host's pound.cfg lacks a listener that the leader has";
-          case UNKNOWN_SERVICE -> "this host's pound.cfg lacks a service that the leader has";
-          case UNKNOWN_BACKEND -> "this host's pound.cfg lacks a backend that the leader has";
-          case DISABLED_BACKEND -> "this host's pound.cfg disables their backend";
-          default -> "they do not fit this host's pound.cfg";
+              "their service's name is ambiguous: that Pound's configuration uses it several times"
+                  + " on one port";
+          case ADDRESS_CHANGED -> "their backend has another address in that Pound's configuration";
+          case UNKNOWN_LISTENER ->
+              "that Pound's configuration lacks a listener that the leader has";
+          case UNKNOWN_SERVICE -> "that Pound's configuration lacks a service that the leader has";
+          case UNKNOWN_BACKEND -> "that Pound's configuration lacks a backend that the leader has";
+          case DISABLED_BACKEND -> "that Pound's configuration disables their backend";
+          default -> "they do not fit that Pound's configuration";
         };
     return text + " (" + reason.word() + ")";
   }

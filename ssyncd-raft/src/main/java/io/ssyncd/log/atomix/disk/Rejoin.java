@@ -14,9 +14,9 @@ public final class Rejoin {
   public static String text(Path directory) {
     return String.format(
         "To rejoin with an empty log, first stop this daemon. Run `ssyncdctl status` on another"
-            + " member to check that the other members have a leader and are in sync. Then run `mv"
-            + " %s %s.damaged` on this host and start this daemon, which copies the log from the"
-            + " leader. Never do this on two members at once.",
+            + " member to check that there is a leader and that all other members are reachable."
+            + " Then run `mv %s %s.damaged` on this host and start this daemon, which copies the"
+            + " log from the leader. Never do this on two members at once.",
         directory, directory);
   }
 }
