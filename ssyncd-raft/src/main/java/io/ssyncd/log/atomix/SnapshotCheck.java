@@ -95,7 +95,11 @@ final class SnapshotCheck {
         Files.move(file.getKey(), aside, StandardCopyOption.REPLACE_EXISTING);
       } catch (IOException e) {
         throw new LogRefusedException(
-            "The snapshot " + file.getKey() + " is damaged and cannot be renamed: " + e, e);
+            "The snapshot "
+                + file.getKey()
+                + " is damaged, and moving it out of the way failed: "
+                + e,
+            e);
       }
       log.warn(
           "The snapshot {} is damaged: {}. No data is lost, because the Raft log still holds the"

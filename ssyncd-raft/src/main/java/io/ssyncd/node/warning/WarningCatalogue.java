@@ -672,7 +672,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       Privacy.PUBLIC,
       "A large table or map is polled infrequently",
-      "Split the clients among several tables or maps, or reduce the size.",
+      "Split the clients among several tables or maps, or expire them sooner.",
       "A kernel table is so large that ssyncd has slowed its polling. The warning appears when the"
           + " polling interval exceeds 5 s for an xt_recent table, or 5 minutes for an nftables"
           + " map. More frequent polls would use too much CPU and hold the kernel's lock for too"
