@@ -196,6 +196,7 @@ final class PackagedCluster implements AutoCloseable {
     everybodyHoldsAll();
     host(line.host()).run(line.command()).ok();
     await("another balancer serves").atMost(MOST).until(() -> serving().matches("lb[23]"));
+    host(line.host()).run("systemctl start ssyncd").ok();
   }
 
   /** Whom traffic came to while the cluster was empty leads first, whoever was told to. */

@@ -131,6 +131,7 @@ final class TutorialHosts implements AutoCloseable {
       await("another balancer holds the VIP")
           .atMost(TIMEOUT)
           .until(this::vipHolders, holders -> holders.size() == 1 && !holders.contains("lb1"));
+      host.run("systemctl start ssyncd").ok();
     } else if (command.contains(" http://")) {
       responses.add(host.run(command).ok().out().strip());
     } else {
