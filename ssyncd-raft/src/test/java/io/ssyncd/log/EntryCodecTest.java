@@ -209,8 +209,9 @@ class EntryCodecTest {
   void bytesLeftOverAreMalformed(Entry entry) {
     byte[] bytes = EntryCodec.encode(entry);
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(bytes, bytes.length + 1)))
-        .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("1 unexpected trailing bytes (at byte " + bytes.length);
+        .isInstanceOfSatisfying(
+            MalformedEntryException.class, e -> assertThat(e.offset()).isEqualTo(bytes.length))
+        .hasMessageMatching(".*\\b1 .*trailing.*");
   }
 
   /** Members of different releases read these bytes: they change only with the version. */
@@ -278,7 +279,7 @@ class EntryCodecTest {
     padded[padded.length - 1] = 1;
     assertThatThrownBy(() -> EntryCodec.decode(padded))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("\"padding\" must be zero");
+        .hasMessageContainingAll("\"padding\"", "zero");
     byte[] short10 = EntryCodec.encode(new Entry.Purge(List.of(), 10, true));
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(short10, short10.length - 1)))
         .isInstanceOf(MalformedEntryException.class);

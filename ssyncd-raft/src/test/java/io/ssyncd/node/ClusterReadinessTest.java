@@ -221,7 +221,7 @@ class ClusterReadinessTest {
     start("c", List.of(Feed.RECENT));
     lead();
 
-    awaitOnAll("c", FARM, its -> its.isProblem() && its.reason().contains("http is not enabled"));
+    awaitOnAll("c", FARM, its -> its.isProblem() && its.reason().matches(".*http.*not enabled.*"));
   }
 
   @Test

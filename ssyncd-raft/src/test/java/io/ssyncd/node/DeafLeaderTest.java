@@ -167,7 +167,7 @@ class DeafLeaderTest {
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("a").transfer(null).get())
         .withCauseInstanceOf(LogUnavailableException.class)
-        .withMessageContaining("b cannot serve clients (http f1: Pound is not reachable)");
+        .withMessageMatching(".*\\bb .*http f1: .*not reachable.*");
     assertThat(cluster.log.transfers()).isEmpty();
   }
 

@@ -94,7 +94,7 @@ class OperatorTest {
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
     assertThat(refused.result().word()).isEqualTo("refused");
-    assertThat(refused.errors().get(0)).startsWith("http f1: the write was refused");
+    assertThat(refused.errors().get(0)).startsWith("http f1: ").contains("--force");
     WriteReport partly = write("a", EnumSet.allOf(Kind.class), null);
     assertThat(partly.result()).isEqualTo(Result.PARTIAL);
     assertThat(partly.errors()).hasSize(1);

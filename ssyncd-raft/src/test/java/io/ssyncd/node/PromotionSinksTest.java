@@ -52,7 +52,7 @@ class PromotionSinksTest extends PromotionFixture {
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("promotion-late"))
         .singleElement()
-        .satisfies(late -> assertThat(late.text()).contains("http f1 is missing up to 0 records"));
+        .satisfies(late -> assertThat(late.text()).contains("http f1", "up to 0 "));
     await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
     cluster.endpoint("a", F2).see(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitCounts(1);

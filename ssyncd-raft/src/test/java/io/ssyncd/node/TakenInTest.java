@@ -66,7 +66,8 @@ class TakenInTest extends PromotionFixture {
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors())
         .singleElement()
         .asString()
-        .endsWith("no records of recent T");
+        .contains("no records")
+        .endsWith("recent T");
     tables("b");
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors()).isEmpty();
   }

@@ -93,9 +93,7 @@ class UnpreparedTest {
     cluster.log.crash("a");
     cluster.log.elect("b");
     await().atMost(PATIENCE).until(() -> cluster.warned("b", WarningCode.SINK_PARTIAL));
-    await()
-        .atMost(PATIENCE)
-        .until(() -> trackWhy("b").contains("move to another member; http f1: "));
+    await().atMost(PATIENCE).until(() -> trackWhy("b").matches(".*another member.*http f1: .*"));
     assertThat(cluster.track("b")).isEqualTo("-254");
 
     cluster.log.refuseTransfers(false);

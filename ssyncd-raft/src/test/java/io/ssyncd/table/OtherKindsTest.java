@@ -143,7 +143,7 @@ class OtherKindsTest {
 
     assertThatThrownBy(() -> EntryCodec.decode(unnamed))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("kind 127 is not declared");
+        .hasMessageContainingAll("kind 127", "header");
   }
 
   @Test

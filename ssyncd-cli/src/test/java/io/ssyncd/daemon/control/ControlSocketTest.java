@@ -16,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserPrincipalNotFoundException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +67,8 @@ class ControlSocketTest {
               () ->
                   socket.admit(
                       PosixFilePermissions.fromString("rw-------"), Optional.of("no-such-group")))
-          .hasMessageContaining("group no-such-group does not exist");
+          .hasCauseInstanceOf(UserPrincipalNotFoundException.class)
+          .hasMessageContaining("no-such-group");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
           .isEqualTo("rw-rw----");
       assertThat(ask(path, "{\"verb\":\"hello\"}\n")).contains("\"exit\":0");

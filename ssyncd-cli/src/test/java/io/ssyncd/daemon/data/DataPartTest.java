@@ -105,7 +105,7 @@ class DataPartTest {
     assertThat(heard.result.toString()).isEqualTo(json(expected).toString());
     assertThat(heard.exit).isEqualTo(Exit.REFUSED);
     assertThat(part.overview()).isEqualTo(heard.result.path("sets"));
-    assertThat(ask("data-status", "{'set': 'other'}").error).contains("no dataset named other");
+    assertThat(ask("data-status", "{'set': 'other'}").error).contains("no dataset", "other");
   }
 
   @ParameterizedTest

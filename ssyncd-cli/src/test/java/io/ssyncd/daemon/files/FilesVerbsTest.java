@@ -174,7 +174,7 @@ class FilesVerbsTest {
     assertThat(sets.asked).containsExactly("publish web Optional[" + from + "]  false false");
     Heard hidden = ask(ROOT, "files-write", request("from", from + "er"));
     assertThat(hidden.exit).isEqualTo(Exit.REFUSED);
-    assertThat(hidden.error).contains("newer is not a directory", "/home");
+    assertThat(hidden.error).contains(from + "er", "/home");
     assertThatThrownBy(() -> ask(ROOT, "files-write", request("from", "new")))
         .isInstanceOf(IllegalArgumentException.class);
   }

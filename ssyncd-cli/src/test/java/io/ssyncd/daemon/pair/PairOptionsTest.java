@@ -179,7 +179,7 @@ class PairOptionsTest {
     Files.writeString(data.resolve("identity"), "cluster = prod\nmember = lb1\n");
     assertThatExceptionOfType(StartRefused.class)
         .isThrownBy(() -> PairNode.of(pair("-M", "--insecure")))
-        .withMessageContaining("member lb1 of cluster prod")
-        .withMessageContaining("--data-dir");
+        .withMessageContainingAll("lb1", "prod", "--data-dir")
+        .satisfies(refused -> assertThat(refused.exit()).isEqualTo(Exit.CONFIGURATION));
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.Withheld;
 import io.ssyncd.files.Withheld.Cause;
 import java.io.IOException;
@@ -79,7 +80,10 @@ class AclsTest {
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
     assertThat(one.tree().omitted()).containsExactly(new Withheld("shop.key", Cause.ACL));
     assertThatThrownBy(() -> two.tree().collect(one.etc, Manifest.EMPTY, false))
-        .hasMessageContaining("shop.key has an ACL");
+        .isInstanceOfSatisfying(
+            RefusedException.class,
+            e -> assertThat(e.reason()).isEqualTo(RefusedException.Reason.UNSAFE))
+        .hasMessageContaining(Withheld.describe(List.of(new Withheld("shop.key", Cause.ACL))));
 
     NativeFiles.removeAttribute(key, Acls.ACCESS);
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg", "shop.key");

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -100,8 +102,9 @@ class CheckTest {
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
       assertThatThrownBy(() -> two.tree().reload())
-          .isInstanceOf(IOException.class)
-          .hasMessageContaining("next.pem is still being written");
+          .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
+          .hasMessageContaining(
+              Withheld.describe(List.of(new Withheld("next.pem", Withheld.Cause.OPEN))));
     }
     two.tree().reload();
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeRules;
@@ -218,7 +219,9 @@ class WithholdingTest {
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
       tree.scan(false);
-      assertThatThrownBy(tree::reload).hasMessageContaining("log is still being written");
+      assertThatThrownBy(tree::reload)
+          .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
+          .hasMessageContaining(Withheld.describe(List.of(new Withheld("log", Cause.OPEN))));
 
       pass(LIMIT);
 

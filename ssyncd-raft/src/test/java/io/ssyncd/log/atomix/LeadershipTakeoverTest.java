@@ -40,7 +40,7 @@ class LeadershipTakeoverTest {
                       .lead()
                       .get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
-          .hasMessageContaining("no leader is known");
+          .hasMessageContaining("no leader");
       assertThat(listeners(c.context)).isEqualTo(before);
       assertThat(c.sent("transfer")).isZero();
     }

@@ -187,7 +187,7 @@ class SessionLineTest {
     CompletableFuture<Answer.Done> late = submit("late", Duration.ofMillis(200));
     assertThatThrownBy(() -> get(late))
         .hasCauseInstanceOf(LogUnavailableException.class)
-        .hasMessageContaining("may still be committed");
+        .hasMessageContaining("may still");
     commands = this::applied;
     get(submit("next", LONG));
     assertThat(seen())

@@ -208,7 +208,7 @@ class SyncedSnapshotsTest {
       writer.write(bytes(500, 3));
       writer.buffer().close(); // so that it cannot be synced
       assertThatExceptionOfType(Halt.HaltedError.class).isThrownBy(writer::close);
-      assertThat(halt.reason()).contains("cannot save the snapshot at index 3");
+      assertThat(halt.reason()).contains("save", "index 3");
     }
   }
 
@@ -220,7 +220,7 @@ class SyncedSnapshotsTest {
       Snapshot snapshot = all.newSnapshot(3, new WallClockTimestamp());
       Files.createDirectory(directory.resolve("c/ssyncd-3.snapshot.new-1"));
       assertThatExceptionOfType(Halt.HaltedError.class).isThrownBy(snapshot::openWriter);
-      assertThat(halt.reason()).contains("cannot save the snapshot at index 3");
+      assertThat(halt.reason()).contains("save", "index 3");
     }
   }
 

@@ -71,7 +71,7 @@ class ProposerTest {
     cluster.hold("a");
     assertThatExceptionOfType(LogUnavailableException.class)
         .isThrownBy(() -> proposer.commit(start("f1"), Duration.ofMillis(20)))
-        .withMessageContaining("may still be committed");
+        .withMessageContaining("may still");
     cluster.release("a");
     assertThat(table.awaitApplied(1)).succeedsWithin(PATIENCE);
   }

@@ -57,9 +57,9 @@ class MemberDifferencesTest {
             .orElseThrow();
     assertThat(warning.code()).isEqualTo("members-differ");
     assertThat(warning.text())
-        .contains("lb1 has the address 10.0.0.9:7777, but the file says 10.0.0.1:7777")
-        .contains("lb2 is in the file")
-        .contains("w1 is a witness")
-        .contains("lb4 at 10.0.0.4:7777 is missing");
+        .containsPattern("lb1[^;]*10.0.0.9:7777[^;]*10.0.0.1:7777")
+        .containsPattern("lb2[^;]*not a member")
+        .containsPattern("w1[^;]*witness[^;]*balancer")
+        .containsPattern("lb4[^;]*10.0.0.4:7777[^;]*missing");
   }
 }

@@ -209,7 +209,7 @@ class NftReadinessTest {
     hold(small, FieldType.IPV4_ADDR, 4);
     assertThat(readiness().reason()).contains("has the size 3");
     hold(CLIENTS4, FieldType.IPV6_ADDR, 1);
-    assertThat(readiness().reason()).contains("elements have the type ipv6_addr : mark");
+    assertThat(readiness().reason()).containsSubsequence("ipv4_addr : mark", "ipv6_addr : mark");
   }
 
   @Test

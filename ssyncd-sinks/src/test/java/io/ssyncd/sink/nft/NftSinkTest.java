@@ -176,7 +176,7 @@ class NftSinkTest extends NftSinkFixture {
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(false, () -> chunks.incrementAndGet() < 3))
         .isInstanceOf(FencedException.class)
-        .hasMessageContaining("after 1000 elements of map " + CLIENTS);
+        .hasMessageContainingAll(" 1000 ", CLIENTS);
     assertThat(kernel.of(CLIENTS)).hasSize(2 * ElementWriter.CHUNK);
   }
 

@@ -81,7 +81,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
     assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("refuses to change map " + CLIENTS);
+        .hasMessageContainingAll("refuses", CLIENTS);
     assertThat(kernel.writes).hasSizeLessThan(30);
   }
 

@@ -77,7 +77,7 @@ class PoundctlReadBackTest extends PoundFixture {
     assertThat(report.mismatched()).isEqualTo(2);
     assertThat(report.examples())
         .anyMatch(text -> text.matches("poundctl lists .* backend 1: listener 0.*"))
-        .anyMatch(text -> text.startsWith("poundctl does not list the session: listener 0"));
+        .anyMatch(text -> text.matches("poundctl.*not list.*: listener 0.*"));
   }
 
   /** The tool of 2.8a.15 has no room for them. */

@@ -36,7 +36,7 @@ class TakenOutRowsTest extends RecentSinkFixture {
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.extra()).as("seen by packets here").isEqualTo(2);
     assertThat(report.unchanged()).isEqualTo(1);
-    assertThat(report.notes()).anyMatch(note -> note.contains("no longer in the replicated state"));
+    assertThat(report.notes()).anyMatch(note -> note.matches(".*removed.*replicated state.*"));
     assertThat(writeT().removed()).isZero();
   }
 

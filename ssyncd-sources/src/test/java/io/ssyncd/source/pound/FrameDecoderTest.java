@@ -202,8 +202,8 @@ class FrameDecoderTest {
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(new byte[] {1}), frames::add))
         .isInstanceOf(MalformedFrameException.class);
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(Vectors.bytes("10")), frames::add))
-        .isInstanceOf(MalformedFrameException.class)
-        .hasMessageStartingWith("the frame at byte 0");
+        .isInstanceOfSatisfying(
+            MalformedFrameException.class, e -> assertThat(e.offset()).isZero());
     assertThat(frames).isEmpty();
   }
 

@@ -15,7 +15,7 @@ class PoundLinkConfigTest {
   void defect10_aFarmNameThatPoundCannotHaveIsRefused() {
     assertThatThrownBy(() -> PoundLinkConfig.of("f".repeat(200)))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("1 to 26 bytes, but has 200");
+        .hasMessageContainingAll("26", "200");
     assertThatThrownBy(() -> PoundLinkConfig.of("f".repeat(27)))
         .isInstanceOf(IllegalArgumentException.class);
     assertThat(PoundLinkConfig.of("f".repeat(26)).socket())

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -155,7 +156,7 @@ class PoundctlTest {
     assertThatThrownBy(() -> failing.list(this::hear))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(directory.toString())
-        .hasMessageContaining("exited with code 1: connect: No such file");
+        .hasMessageContainingAll("code 1", "connect: No such file");
     Poundctl none =
         new Poundctl(new PoundctlTool(Path.of("/none"), Path.of("/s"), Duration.ofSeconds(1)), 1);
     assertThatThrownBy(() -> none.list(this::hear))
@@ -211,7 +212,8 @@ class PoundctlTest {
         tool("sleep 600 & echo $! > " + directory + "/pid; wait", Duration.ofMillis(500));
     assertThatThrownBy(() -> hanging.list(this::hear))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("did not finish within");
+        .hasCauseInstanceOf(TimeoutException.class)
+        .hasMessageContaining("500 ms");
     long pid = Long.parseLong(Files.readString(directory.resolve("pid")).strip());
     while (PeerProcess.running(pid).isPresent()) {
       Thread.onSpinWait();

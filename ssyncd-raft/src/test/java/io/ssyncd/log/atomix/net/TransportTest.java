@@ -105,7 +105,8 @@ class TransportTest {
     assertThatThrownBy(() -> a.ask("b", "boom", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasMessageContaining("broken");
     assertThatThrownBy(() -> a.ask("b", "nothing", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("does not accept nothing");
+        .hasCauseInstanceOf(IllegalStateException.class)
+        .hasMessageContainingAll("accept", "nothing");
     assertThat(echo(a, "b")).isEqualTo("a:hi");
   }
 
@@ -139,7 +140,7 @@ class TransportTest {
       assertThatThrownBy(
               () -> a.ask("b", "echo", HI, Duration.ofSeconds(10)).get(8, TimeUnit.SECONDS))
           .hasCauseInstanceOf(ConnectException.class)
-          .hasMessageContaining("did not respond to the handshake");
+          .hasMessageContainingAll("respond", "handshake");
     }
     start("b");
     await().atMost(Duration.ofSeconds(10)).until(() -> echoes(a, "b"));
@@ -166,7 +167,7 @@ class TransportTest {
     Transport a = start("a", "elsewhere", Reach.ALL);
     Transport b = start("b");
     assertThatThrownBy(() -> a.ask("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
-        .hasMessageContaining("cluster test, not elsewhere");
+        .hasMessageMatching(".*cluster test\\b.*\\belsewhere\\b.*");
     assertThat(b.counters().snapshot()).containsEntry("strangers", 1L);
   }
 
@@ -317,7 +318,7 @@ class TransportTest {
       socket.getOutputStream().write(new byte[] {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3});
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
-          .contains("remote member uses plain text");
+          .containsSubsequence("plain text", "TLS", "cluster.tls");
       assertThat(readAll(socket)).isZero();
     }
     assertThat(b.counters().snapshot()).containsEntry("mixed_transports", 1L);
