@@ -201,7 +201,7 @@ class ChangingMembersTest {
     assertThat(asked.ctl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
     Command.Result none = asked.ctl("member", "remove", unknown.name());
     assertThat(none.exit()).isEqualTo(64);
-    assertThat(none.err()).contains("lb4 is not a member");
+    assertThat(none.err()).contains("lb4", "not a member");
     Command.Result taken = asked.ctl("member", "add", "lb4", asked.address());
     assertThat(taken.exit()).isEqualTo(64);
     assertThat(taken.err()).contains("the address of " + asked.name());

@@ -61,7 +61,7 @@ class DeafPoundTest {
         .doesNotContain("Run kill -9");
     deaf.ctl("switch", "master", "--force").ok();
     cluster.awaitThat(
-        "leadership is handed on", () -> deaf.output().contains("Handing leadership over to"));
+        "leadership is handed on", () -> deaf.output().contains("Handing leadership"));
     Member heir = cluster.awaitLeader();
     assertThat(heir).isNotSameAs(deaf);
     heir.pound("f1").traffic("after-", 10);

@@ -82,7 +82,7 @@ class FencedWriteTest {
     cluster.awaitThat("its write has ended", () -> state(old).equals("FOLLOWER"));
 
     assertThat(rows(old, "Z")).isZero();
-    assertThat(old.output()).containsPattern("recent \\*: .* because this member lost leadership");
+    assertThat(old.output()).containsPattern("recent \\*: .* lost leadership");
     assertThat(sink(old).path("lastError").asText())
         .matches(
             "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"

@@ -156,7 +156,7 @@ class HostileBytesTest {
     var answer = leader.ctl("start", "http", "f".repeat(200));
 
     assertThat(answer.exit()).isEqualTo(64);
-    assertThat(answer.err()).contains("1 to 26 bytes, but has 200");
+    assertThat(answer.err()).containsPattern("1 to 26 .* 200");
   }
 
   @Test

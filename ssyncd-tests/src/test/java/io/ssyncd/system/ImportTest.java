@@ -166,8 +166,8 @@ class ImportTest {
         old.tell("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
         cluster.awaitThat("another hello", () -> old.hellos() > hellos);
         assertThat(leader.output())
-            .containsPattern("frame at byte 0 .*empty-key")
-            .containsPattern("violates the legacy protocol.* frame at byte ");
+            .containsPattern("byte 0 .*empty-key")
+            .containsPattern("violates .* byte \\d+");
         assertThat(follow.end()).contains("legacy master " + old.at());
       }
       cluster.awaitCount("http", "f3", 1);

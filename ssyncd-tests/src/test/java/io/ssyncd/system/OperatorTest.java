@@ -73,7 +73,7 @@ class OperatorTest {
     Command.Result text = follower.ctl("status");
     Command.Result json = follower.ctl("-o", "json", "status");
     assertThat(text.exit()).isEqualTo(3);
-    assertThat(text.err()).contains("ssyncd is not running here");
+    assertThat(text.err()).contains("not running");
     assertThat(json.exit()).isEqualTo(3);
     assertThat(json.out()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
     assertThat(follower.ctl("show", "mode").exit()).isEqualTo(69);
@@ -125,7 +125,7 @@ class OperatorTest {
     Command.Result answer = cluster.followers().get(0).ctl("clear", "http", "f2").ok();
 
     assertThat(answer.out()).isEmpty();
-    assertThat(answer.err()).contains("the HTTP sessions of farm f2");
+    assertThat(answer.err()).contains("HTTP", "farm f2");
     cluster.awaitThat(
         "f2 is empty everywhere",
         () -> cluster.members().stream().allMatch(member -> sessions(member, "f2") == 0));

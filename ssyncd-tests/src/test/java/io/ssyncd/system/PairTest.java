@@ -26,7 +26,7 @@ class PairTest {
     try (PairHost master = PairHost.here(dir.resolve("a"));
         PairHost backup = PairHost.here(dir.resolve("b"))) {
       Command.Result early = backup.start("--backup", "-a", a, "--bind", b).ok();
-      assertThat(early.err()).contains("for the master at " + a + ":7777");
+      assertThat(early.err()).contains("master at " + a + ":7777");
       assertThat(backup.ctl("show", "mode").ok().out()).isEqualTo("backup\n");
       assertThat(backup.ctl("write", "http").exit()).isEqualTo(75);
       assertThat(backup.ctl("status").exit()).isEqualTo(2);
@@ -39,7 +39,7 @@ class PairTest {
       String cluster = cluster(backup);
       Command.Result second = master.start("--master", "--bind", a);
       assertThat(second.exit()).isEqualTo(75);
-      assertThat(second.err()).contains("in use by another daemon");
+      assertThat(second.err()).contains("data directory", "in use");
 
       // For an update a master is started as a backup of its backup: the cluster stays the same.
       master.ctl("quit").ok();

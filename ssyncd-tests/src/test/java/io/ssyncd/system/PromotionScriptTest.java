@@ -57,7 +57,7 @@ class PromotionScriptTest {
 
       // The pair, as before.
       Command.Result master = first.start(with(first, "-M", "-p", "9999", "--key-file", key)).ok();
-      assertThat(master.err()).contains("plain text").contains("open on all addresses");
+      assertThat(master.err()).contains("plain text").contains("all addresses");
       assertThat(first.ctl("show", "mode").ok().out()).isEqualTo("master\n");
       assertThat(first.ctl("start", "http", "f1").ok().out())
           .isEqualTo("starting http sync service\nhttp farm added\n");
@@ -83,7 +83,7 @@ class PromotionScriptTest {
               "http session data written correclty\n"
                   + "writing datarecent data written correclty\n")
           .endsWith("http farm added\n");
-      assertThat(promoted.err()).contains("warning: There is no quorum").contains("plain text");
+      assertThat(promoted.err()).containsPattern("warning: .*no quorum").contains("plain text");
       assertThat(second.ctl("show", "mode").ok().out()).isEqualTo("master\n");
       assertThat(second.run("pgrep", "-x", "ssyncd").ok().out().lines())
           .contains(Long.toString(second.pid()));

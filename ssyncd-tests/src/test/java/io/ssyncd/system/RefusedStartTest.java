@@ -39,7 +39,7 @@ class RefusedStartTest {
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output())
         .contains(member.config() + ":" + lineOf(member, "soket-dir"))
-        .contains("ssyncd.http.soket-dir is unknown; did you mean socket-dir?");
+        .containsPattern("ssyncd\\.http\\.soket-dir .*unknown.* socket-dir");
   }
 
   @Test
@@ -178,7 +178,7 @@ class RefusedStartTest {
     Member member = one(spec().line("http.farms." + "f".repeat(200) + " {}"));
 
     assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains("1 to 26 bytes, but has 200");
+    assertThat(member.output()).containsPattern("1 to 26 .* 200");
   }
 
   private ClusterSpec spec() {

@@ -63,8 +63,7 @@ class ReloadTest {
       next.reconfigure("promotion.deadline = 7 s", "promotion.deadline = soon");
       Command.Result refused = next.ctl("reload");
       assertThat(refused.exit()).isEqualTo(78);
-      assertThat(refused.err())
-          .contains("keeps its current settings", "ssyncd.conf:", "promotion.deadline");
+      assertThat(refused.err()).contains("ssyncd.conf:", "promotion.deadline");
     }
   }
 

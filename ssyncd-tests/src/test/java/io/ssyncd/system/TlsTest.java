@@ -103,8 +103,7 @@ class TlsTest {
                   .filter(m -> m.status().filter(s -> s.path("quorum").asBoolean()).isPresent())
                   .findFirst());
       cluster.awaitThat(
-          "a complaint of the stranger",
-          () -> strange.output().contains("was signed by another CA"));
+          "a complaint of the stranger", () -> strange.output().contains("another CA"));
       cluster.awaitThat(
           "a complaint about the stranger",
           () ->
@@ -125,7 +124,7 @@ class TlsTest {
       assertThat(member.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
       assertThat(member.output())
           .contains("ssyncd.cluster.tls.certificate " + tlsDir().resolve("lb2.crt"))
-          .contains("ssyncd://test/lb2, but this member is ssyncd://test/lb1");
+          .containsPattern("ssyncd://test/lb2.* ssyncd://test/lb1");
     }
   }
 

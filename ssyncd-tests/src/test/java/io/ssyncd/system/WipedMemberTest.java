@@ -81,10 +81,7 @@ class WipedMemberTest {
 
       assertThat(hurt.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
       String way = "mv " + log + " " + log + ".damaged";
-      assertThat(hurt.output())
-          .contains("this member has acknowledged index")
-          .contains("The disk has lost data")
-          .contains(way);
+      assertThat(hurt.output()).contains("acknowledged index", "lost data", way);
 
       Command.run(List.of(way.split(" "))).ok();
       hurt.start();

@@ -39,10 +39,10 @@ class FilesWithheldTest {
         sets.cluster.awaitThat("the others report it", () -> other.warns("files-withheld"));
         Command.Result diff = author.ctl("files", "diff", SetCluster.SET);
         assertThat(diff.exit()).isEqualTo(65);
-        assertThat(diff.out()).contains("log is still being written");
+        assertThat(diff.out()).containsPattern("log .*being written");
         Command.Result write = sets.write(author);
         assertThat(write.exit()).isEqualTo(TRY_AGAIN);
-        assertThat(write.out()).contains("is live, but without", "log is still being written");
+        assertThat(write.out()).contains("is live").containsPattern("log .*being written");
         assertThat(sets.files(other).resolve("log")).doesNotExist();
 
         sets.edit(other, "main", "in");

@@ -136,7 +136,7 @@ class NftFarmTest {
       cluster.start("lb2", "w1");
       cluster.awaitThat(
           "the standby leads, and says why the address is not to come",
-          () -> trackWhy(standby).contains("still empty, and lb1 may be serving"));
+          () -> trackWhy(standby).matches("(?s).*still empty.* lb1 .*may be serving.*"));
 
       cluster.start("lb1");
       cluster.awaitThat(

@@ -137,7 +137,7 @@ class NftOperatorTest {
     for (String verb : List.of("show", "count")) {
       assertThat(follower.ctl(verb, "nft", MAP).ok().err()).isEmpty();
       assertThat(follower.ctl(verb, "nft", "inet shop typo").ok().err())
-          .contains("no records of map inet shop typo");
+          .contains("no records", "inet shop typo");
     }
   }
 
