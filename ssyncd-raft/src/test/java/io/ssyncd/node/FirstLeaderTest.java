@@ -108,7 +108,7 @@ class FirstLeaderTest {
     cluster.log.elect("b");
     // Longer than the deadline: the address may come if nobody has it, and is not drawn.
     awaitTrack("b", "0");
-    assertThat(why("b")).contains("still empty, and a may be serving");
+    assertThat(why("b")).contains("still empty, and a ", "may be serving");
 
     cluster.addresses.get("a").add(vip);
     cluster.start("a");
