@@ -113,7 +113,7 @@ final class WriteText {
             report.path("durationMs").asLong(),
             report.path("lastKnown").asBoolean()
                 ? "; the records come from the local replica, which was last known to be up to date"
-                      + " "
+                    + " "
                     + age(report.path("stateAgeMs").asLong())
                 : ""));
     for (JsonNode scope : report.path("scopes")) {

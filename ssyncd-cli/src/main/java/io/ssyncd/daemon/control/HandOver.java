@@ -127,7 +127,7 @@ final class HandOver {
               .orElse(
                   Objects.equals(status.leader(), status.node())
                       ? "leadership returned to this member, because it still receives the client"
-                            + " traffic; move the VIP first"
+                          + " traffic; move the VIP first"
                       : "no leader has been elected");
       if (System.nanoTime() - deadline >= 0) {
         throw new LogUnavailableException(

@@ -268,7 +268,7 @@ record PairNode(
         WarningCatalogue.PLAIN_TEXT.with(
             loopback
                 ? "In pair mode, members communicate in plain text. Both members use loopback"
-                      + " addresses, so the traffic stays on this host."
+                    + " addresses, so the traffic stays on this host."
                 : "In pair mode, members communicate in plain text, so anyone who can capture the"
                     + " traffic can read sessions. To use TLS, switch to a configuration file."));
     if (key.isEmpty() && !loopback) {

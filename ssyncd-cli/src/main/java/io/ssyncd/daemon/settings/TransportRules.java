@@ -132,7 +132,7 @@ final class TransportRules {
     String text =
         loopback
             ? "cluster.tls is not set, so members communicate in plain text. All members use"
-                  + " loopback addresses, so the traffic stays on this host."
+                + " loopback addresses, so the traffic stays on this host."
             : "Members communicate in plain text, so anyone with access to the network path can"
                 + " read or modify sessions. Configure cluster.tls.";
     warnings.add(

@@ -111,7 +111,7 @@ public final class UpgradeGate implements Proposer.Gate {
                 ? Kind.ofCode(form).word()
                     + " records cannot be replicated until every member supports them"
                 : "This operation requires every member to run this release. For file sets and"
-                      + " datasets, every ssyncd.conf also needs a files or data section";
+                    + " datasets, every ssyncd.conf also needs a files or data section";
         throw new LogUnavailableException(
             why + ". Waiting for: " + String.join(", ", members.notReading(form)) + ".");
       }

@@ -237,7 +237,7 @@ public final class StatusView {
   private String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
     if (log.commitIndex() == 0) {
       return "This member has not reached a leader since it started. A majority of the members must"
-                 + " be running and able to connect to each other.";
+          + " be running and able to connect to each other.";
     }
     String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
     if (Members.majorityAnswers(all)

@@ -280,7 +280,7 @@ public final class TrackUpdater {
     }
     if (members.anyServedAlone()) {
       return "another member has served clients and must become leader first to replicate its"
-                 + " sessions";
+          + " sessions";
     }
     List<String> silent = members.neverHeard();
     if (!silent.isEmpty()) {
@@ -300,7 +300,7 @@ public final class TrackUpdater {
     return traffic.vip().isKnown() || !table.counts().isEmpty()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
-              + " because promotion.vip is not set";
+            + " because promotion.vip is not set";
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */

@@ -126,7 +126,7 @@ final class LinkHealth {
     String action =
         monitored
             ? " Kill Pound's worker process, so that its monitor process starts a new one. To do"
-                  + " so, run: kill -9 "
+                + " so, run: kill -9 "
                 + worker.pid()
             : " Restart this Pound, which has no monitor process.";
     return WarningCatalogue.POUND_DEAF.with(

@@ -44,8 +44,8 @@ class FilesSecretTest {
       assertThat(result.path("restart")).isEmpty();
     }
   }
-  /** The log, its snapshots and what the witness has are read by more people than the keys are. */
 
+  /** The log, its snapshots and what the witness has are read by more people than the keys are. */
   @Test
   void aPrivateKeyIsInNoLogNorOnAWitness() throws Exception {
     assumeTrue(NetworkNamespace.allowed(), "root makes network namespaces");

@@ -65,9 +65,9 @@ final class FirstBytes extends ByteToMessageDecoder {
                 Welcome.refused(
                         tls
                             ? "the remote member uses TLS, but this host uses plain text; configure"
-                                  + " cluster.tls on all members or on none"
+                                + " cluster.tls on all members or on none"
                             : "the remote member uses plain text, but this host uses TLS; configure"
-                                  + " cluster.tls on all members or on none")
+                                + " cluster.tls on all members or on none")
                     .encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }
