@@ -31,7 +31,7 @@ class AgreementTest {
       awaitThat("a has only", () -> !cluster.sets("a").status().get(0).set().only().isEmpty());
 
       assertThatThrownBy(() -> cluster.publish("a", "index", "hello"))
-          .hasMessageMatching(".*only.* (differs on|confirmed by) b\\b.*");
+          .hasMessageMatching(".*only.* (differs on|is the same on) b\\b.*");
 
       cluster.restart("b");
       awaitAgreementWithB(cluster);
