@@ -15,9 +15,20 @@ class DemoTest {
   void theMastersSessionsAreInTheNextOnesPound() throws Exception {
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     int status = new Demo(new PrintStream(said, true, StandardCharsets.UTF_8)).run();
-    assertThat(said.toString(StandardCharsets.UTF_8))
-        .containsPattern("Its Pound has ([\\d.,]+) of \\1 sessions")
-        .contains("lost: 0");
+    String output = said.toString(StandardCharsets.UTF_8);
+
+    // The kill can come before the last batch is committed, so a few sessions may be missing.
+    long replicated = lastNumberAfter("replicated: lb1 ", output);
+    assertThat(replicated).as(output).isPositive();
+    assertThat(lastNumberAfter("Its Pound has ", output))
+        .as(output)
+        .isGreaterThanOrEqualTo(replicated);
+    assertThat(output).contains("lost: 0");
     assertThat(status).isZero();
+  }
+
+  private static long lastNumberAfter(String label, String output) {
+    String number = output.substring(output.lastIndexOf(label) + label.length()).split(" ", 2)[0];
+    return Long.parseLong(number.replaceAll("\\D", ""));
   }
 }

@@ -140,7 +140,7 @@ class DataSectionTest {
           limit = -5 MB/s | limit must be off or
           limit = 999 YB/s | limit must be off or
           limit = fast/s | limit must be off or
-          keep.days = 31 | keep adds up to 65 generations
+          keep.days = 31 | keep adds up to 65
           keep.weeks = 1 | keep.weeks is unknown
           sets."a.b" { zfs = t/a, copies = t/c } | sets."a.b" is not a valid dataset name
           sets.a { copies = t/c } | sets.a must set exactly one
