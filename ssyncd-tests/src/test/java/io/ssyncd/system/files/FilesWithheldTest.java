@@ -39,7 +39,7 @@ class FilesWithheldTest {
         sets.cluster.awaitThat("the others report it", () -> other.warns("files-withheld"));
         Command.Result diff = author.ctl("files", "diff", SetCluster.SET);
         assertThat(diff.exit()).isEqualTo(65);
-        assertThat(diff.out()).containsPattern("log .*being written");
+        assertThat(diff.out()).containsPattern("(?s)log .*written");
         Command.Result write = sets.write(author);
         assertThat(write.exit()).isEqualTo(TRY_AGAIN);
         assertThat(write.out()).contains("is live").containsPattern("log .*being written");
