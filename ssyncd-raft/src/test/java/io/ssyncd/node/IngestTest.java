@@ -104,7 +104,15 @@ class IngestTest {
         .untilAsserted(
             () ->
                 assertThat(cluster.node("a").status().queues())
-                    .contains(new NodeStatus.QueueStatus("table http", 3, 3, 2)));
+                    .anySatisfy(
+                        queue -> {
+                          // A resync offers the dropped records again, and each drop is counted.
+                          assertThat(queue.overflows()).isGreaterThanOrEqualTo(2);
+                          assertThat(queue)
+                              .isEqualTo(
+                                  new NodeStatus.QueueStatus(
+                                      "table http", 3, 3, queue.overflows()));
+                        }));
     pound.see(session("k0", 2));
     await()
         .atMost(PATIENCE)
