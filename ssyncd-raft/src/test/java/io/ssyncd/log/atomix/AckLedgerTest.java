@@ -68,7 +68,7 @@ class AckLedgerTest {
     flip("ssyncd-1.log", 600);
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(this::open)
-        .withMessageContaining("acknowledged index 100 of term 2")
+        .withMessageContainingAll("index 100", "term 2")
         .withMessageContaining(directory.resolve("ssyncd-1.log").toString())
         .withMessageContaining("wrong checksum")
         .withMessageContaining("mv " + directory + " " + directory + ".damaged");

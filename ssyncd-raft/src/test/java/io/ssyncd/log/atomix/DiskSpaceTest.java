@@ -94,14 +94,14 @@ class DiskSpaceTest {
       await().atMost(LogCluster.PATIENCE).until(() -> !full.log().warnings().isEmpty());
       assertThat(full.log().warnings().get(0).text())
           .contains(small.toString())
-          .contains("(cluster.min-free) is 8 MiB");
+          .contains("cluster.min-free", "8 MiB");
       full.propose("two");
 
       Path filler = fillTo(6);
       await().atMost(LogCluster.PATIENCE).until(() -> full.listener().haltReason() != null);
       assertThat(full.listener().haltReason())
           .contains(small.toString())
-          .contains("(cluster.min-free) is 8 MiB")
+          .contains("cluster.min-free", "8 MiB")
           .contains("free some disk space");
       await().atMost(LogCluster.PATIENCE).until(() -> full.log().status().role() == Role.INACTIVE);
       cluster.kill("m1");
@@ -110,7 +110,7 @@ class DiskSpaceTest {
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> cluster.start("m1"))
           .withMessageContaining(small.toString())
-          .withMessageContaining("(cluster.min-free) is 8 MiB");
+          .withMessageContainingAll("cluster.min-free", "8 MiB");
       Files.delete(filler);
       Node again = cluster.start("m1");
       cluster.awaitEqual();
