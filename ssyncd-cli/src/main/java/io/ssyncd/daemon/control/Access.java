@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.control;
 
-import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;

@@ -2,8 +2,8 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;

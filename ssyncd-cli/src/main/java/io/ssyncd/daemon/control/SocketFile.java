@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.control;
 
-import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.StandardProtocolFamily;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.control;
 
-import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.StandardProtocolFamily;

@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.legacy;
 
 import io.ssyncd.daemon.control.Requests;
-import io.ssyncd.daemon.settings.ErrorText;
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.daemon.control.Exit;
-import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.Strangers;
 import java.io.IOException;
 import java.io.PrintStream;

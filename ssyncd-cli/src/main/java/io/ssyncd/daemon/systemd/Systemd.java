@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.systemd;
 
 import io.ssyncd.cli.Foreign;
-import io.ssyncd.daemon.settings.ErrorText;
+import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;

@@ -1,14 +1,9 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.DirectoryNotEmptyException;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileSystemException;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.NotDirectoryException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -70,10 +65,7 @@ record Shared(
   /** The same in words. */
   static String reason(@Nullable Throwable error) {
     Throwable cause = cause(error);
-    if (cause instanceof FileSystemException failure && failure.getReason() == null) {
-      return failure.getMessage() + ": " + describe(failure);
-    }
-    return cause.getMessage() == null ? cause.toString() : cause.getMessage();
+    return cause.getMessage() == null ? cause.toString() : ErrorText.of(cause);
   }
 
   /**
@@ -84,21 +76,5 @@ record Shared(
     String name = Pattern.quote(member);
     String prefix = name + "( failed)?|the request failed on " + name + "|java\\.[\\w.]+Exception";
     return reason(error).replaceFirst("^((" + prefix + "): )+", "");
-  }
-
-  /** The JDK reports these errors by the exception's class, with only the path as the message. */
-  private static String describe(FileSystemException failure) {
-    if (failure instanceof NoSuchFileException) {
-      return "no such file or directory";
-    } else if (failure instanceof AccessDeniedException) {
-      return "permission denied";
-    } else if (failure instanceof FileAlreadyExistsException) {
-      return "the file already exists";
-    } else if (failure instanceof DirectoryNotEmptyException) {
-      return "the directory is not empty";
-    } else if (failure instanceof NotDirectoryException) {
-      return "not a directory";
-    }
-    return failure.getClass().getSimpleName();
   }
 }

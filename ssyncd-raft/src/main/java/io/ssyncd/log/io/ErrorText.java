@@ -1,4 +1,4 @@
-package io.ssyncd.daemon.settings;
+package io.ssyncd.log.io;
 
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
