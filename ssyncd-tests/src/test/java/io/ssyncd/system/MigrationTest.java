@@ -25,9 +25,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * docs/migration/from-cpp-ssyncd.md, word for word: its commands are read from it and run, each on
- * its host; what is said there to the old daemon, to systemd and to keepalived, doubles do. A
- * command that this test does not know fails it.
+ * Runs every command of docs/migration/from-cpp-ssyncd.md on its host. Test doubles replace the C++
+ * daemon, systemd and keepalived. An unknown command fails the test.
  */
 @Tag("share-8")
 @TestMethodOrder(MethodOrderer.MethodName.class)

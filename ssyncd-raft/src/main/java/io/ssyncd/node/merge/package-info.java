@@ -26,8 +26,8 @@
  * The leader therefore discards a forwarded record that is absent from the replicated state and has
  * not been used since such a command ran on its farm, table or map. If you purge one client during
  * a partition, this rule can also discard other clients' sessions that an isolated follower has
- * queued. A session that the leader's Pound deleted by itself, without such a command, is
- * replicated again if a client used it on another balancer.
+ * queued. A session that the leader's Pound expired or deleted without such a command is replicated
+ * again if a client used it on another balancer.
  *
  * <p>A client can reach a follower before the client's session has been written there. Suppose that
  * the unexpired replicated session names backend A, and the follower's Pound now picks backend B.
