@@ -23,8 +23,8 @@
     <module>ssyncd-sources</module>
     <module>ssyncd-sinks</module>
     <module>ssyncd-files</module>
-    <module>ssyncd-data</module>
-    <module>ssyncd-double</module>
+    <module>ssyncd-datasets</module>
+    <module>ssyncd-pound-simulator</module>
     <module>ssyncd-testkit</module>
     <module>ssyncd-cli</module>
     <module>ssyncd-bench</module>
@@ -158,12 +158,12 @@
       </dependency>
       <dependency>
         <groupId>io.ssyncd</groupId>
-        <artifactId>ssyncd-data</artifactId>
+        <artifactId>ssyncd-datasets</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>io.ssyncd</groupId>
-        <artifactId>ssyncd-double</artifactId>
+        <artifactId>ssyncd-pound-simulator</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -30,7 +30,7 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-double</artifactId>
+      <artifactId>ssyncd-pound-simulator</artifactId>
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>

@@ -30,11 +30,11 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-data</artifactId>
+      <artifactId>ssyncd-datasets</artifactId>
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-double</artifactId>
+      <artifactId>ssyncd-pound-simulator</artifactId>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>

@@ -22,7 +22,7 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-double</artifactId>
+      <artifactId>ssyncd-pound-simulator</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -18,7 +18,7 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-double</artifactId>
+      <artifactId>ssyncd-pound-simulator</artifactId>
     </dependency>
     <dependency>
       <groupId>org.assertj</groupId>

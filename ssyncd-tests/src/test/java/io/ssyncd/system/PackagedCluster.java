@@ -136,7 +136,8 @@ final class PackagedCluster implements AutoCloseable {
   private static Process pound(DebianHost host) throws IOException {
     Path jar;
     try (var jars =
-        Files.newDirectoryStream(Distribution.built().home().resolve("lib"), "ssyncd-double-*")) {
+        Files.newDirectoryStream(
+            Distribution.built().home().resolve("lib"), "ssyncd-pound-simulator-*")) {
       jar = jars.iterator().next();
     }
     // Not the package's, which an upgrade replaces.

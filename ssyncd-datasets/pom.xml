@@ -8,7 +8,7 @@
     <artifactId>ssyncd</artifactId>
     <version>1.1.0</version>
   </parent>
-  <artifactId>ssyncd-data</artifactId>
+  <artifactId>ssyncd-datasets</artifactId>
   <description>ZFS and btrfs datasets: live on the leader, a copy on every other balancer.</description>
 
   <dependencies>
@@ -22,7 +22,7 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
-      <artifactId>ssyncd-double</artifactId>
+      <artifactId>ssyncd-pound-simulator</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -8,6 +8,6 @@
     <artifactId>ssyncd</artifactId>
     <version>1.1.0</version>
   </parent>
-  <artifactId>ssyncd-double</artifactId>
+  <artifactId>ssyncd-pound-simulator</artifactId>
   <description>A stand-in for Pound that speaks its session protocol and dies of what kills the real one.</description>
 </project>
