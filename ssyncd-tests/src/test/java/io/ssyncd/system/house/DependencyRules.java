@@ -36,6 +36,7 @@ final class DependencyRules {
   private static final String TABLE = "io.ssyncd.table..";
   private static final String LOG = "io.ssyncd.log..";
   private static final String LOG_ATOMIX = "io.ssyncd.log.atomix..";
+  private static final String CONCURRENT = "io.ssyncd.log.concurrent";
   private static final String NODE = "io.ssyncd.node..";
   private static final String SOURCES = "io.ssyncd.source..";
   private static final String SINKS = "io.ssyncd.sink..";
@@ -183,11 +184,11 @@ final class DependencyRules {
 
   @ArchTest
   static final ArchRule datasetsOnDiskKnowNoCluster =
-      ours("io.ssyncd.data.disk", "io.ssyncd.data", PROGRAM);
+      ours("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROGRAM);
 
   @ArchTest
   static final ArchRule streamsKnowOnlyCertificates =
-      ours("io.ssyncd.data.stream", "io.ssyncd.data", "io.ssyncd.log.tls");
+      ours("io.ssyncd.data.stream", "io.ssyncd.data", CONCURRENT, "io.ssyncd.log.tls");
 
   @ArchTest
   static final ArchRule nobodyBesideNamesTheAdapter =
