@@ -15,14 +15,14 @@ is_current() {
 # Builds ssyncd-cli/target/ssyncd.
 build_distribution() {
   if ! is_current ssyncd-cli/target/ssyncd/lib/java.sh pom.xml deploy \
-    ssyncd-{raft,sources,sinks,files,data,double,cli}/{pom.xml,src/main}; then
+    ssyncd-{raft,sources,sinks,files,datasets,pound-simulator,cli}/{pom.xml,src/main}; then
     build -pl ssyncd-cli -am -Dssyncd.packages.skip package
   fi
 }
 
 # Compiles the testkit and writes its dependencies to ssyncd-testkit/target/drill.classpath.
 build_testkit() {
-  if ! is_current ssyncd-testkit/target/classes/io/ssyncd/testkit/release ssyncd-{raft,double,testkit}/src/main; then
+  if ! is_current ssyncd-testkit/target/classes/io/ssyncd/testkit/release ssyncd-{raft,pound-simulator,testkit}/src/main; then
     build -pl ssyncd-testkit -am compile
     touch ssyncd-testkit/target/classes/io/ssyncd/testkit/release
   fi
