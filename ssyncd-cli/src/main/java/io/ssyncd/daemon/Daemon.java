@@ -20,6 +20,7 @@ import io.ssyncd.daemon.systemd.Systemd;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
@@ -72,7 +73,8 @@ final class Daemon {
    */
   int run() throws IOException, LogRefusedException, InterruptedException {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stopOnSignal(stopped), "shutdown"));
+    Runtime.getRuntime()
+        .addShutdownHook(Threads.newThread("shutdown", () -> stopOnSignal(stopped)));
     try (Systemd systemd = Systemd.begin(System.getenv())) {
       do {
         DiskWait disk = new DiskWait(settings);

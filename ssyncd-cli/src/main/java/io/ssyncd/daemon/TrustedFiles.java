@@ -3,6 +3,7 @@ package io.ssyncd.daemon;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
@@ -66,9 +67,7 @@ final class TrustedFiles implements StatusPart {
   public List<Warning> warnings() {
     boolean due = System.nanoTime() - lookedNanos >= LOOK_EVERY.toNanos();
     if (due && looking.compareAndSet(false, true)) {
-      Thread thread = new Thread(this::lookAgain, "ssyncd-files");
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("ssyncd-files", this::lookAgain);
     }
     return found;
   }

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -68,7 +69,7 @@ public final class ControlSocket implements AutoCloseable {
   private final Collection<ControlConnection> open = new ConcurrentLinkedQueue<>();
 
   private final ScheduledExecutorService reaper =
-      Executors.newSingleThreadScheduledExecutor(task -> daemonThread(task, "control-reaper"));
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("control-reaper"));
 
   /**
    * Opens the socket of {@link Role#GROUP}.
@@ -117,7 +118,7 @@ public final class ControlSocket implements AutoCloseable {
 
   /** Begins to answer. */
   public void start() {
-    daemonThread(this::accept, "control-accept").start();
+    Threads.startDaemon("control-accept", this::accept);
     long period = Math.max(10, Math.min(requestPatience.toMillis(), patience.toMillis()) / 4);
     ScheduledFuture<?> unused =
         reaper.scheduleWithFixedDelay(this::look, period, period, TimeUnit.MILLISECONDS);
@@ -134,7 +135,7 @@ public final class ControlSocket implements AutoCloseable {
         ControlConnection connection = new ControlConnection(channel, role, JSON);
         open.add(connection);
         boolean room = hasRoom();
-        daemonThread(() -> serve(connection, room), "control").start();
+        Threads.startDaemon("control", () -> serve(connection, room));
       } catch (ClosedChannelException e) {
         if (closed) {
           return;
@@ -283,11 +284,5 @@ public final class ControlSocket implements AutoCloseable {
     }
     reaper.shutdownNow();
     open.forEach(ControlConnection::close);
-  }
-
-  private static Thread daemonThread(Runnable task, String name) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    return thread;
   }
 }

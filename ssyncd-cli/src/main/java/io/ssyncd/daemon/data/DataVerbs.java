@@ -8,6 +8,7 @@ import io.ssyncd.data.DataException;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +38,12 @@ final class DataVerbs {
   /** Has no thread while there is no command. */
   private final ExecutorService commands =
       new ThreadPoolExecutor(
-          0, MOST_COMMANDS, 0, TimeUnit.SECONDS, new SynchronousQueue<>(), DataVerbs::thread);
+          0,
+          MOST_COMMANDS,
+          0,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Threads.daemonFactory("ssyncd-data-command"));
 
   DataVerbs(Datasets sets) {
     this.sets = sets;
@@ -134,11 +140,5 @@ final class DataVerbs {
         reply.step("waiting for the dataset command to finish");
       }
     }
-  }
-
-  private static Thread thread(Runnable work) {
-    Thread thread = new Thread(work, "ssyncd-data-command");
-    thread.setDaemon(true);
-    return thread;
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.hooks;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
@@ -53,7 +54,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   private final Deque<Run> waiting = new ArrayDeque<>();
   private final SortedMap<HookEvent, String> failures = new TreeMap<>();
   private final SortedMap<Count, Long> counts = new TreeMap<>();
-  private final Thread thread = new Thread(this::work, "ssyncd-hooks");
+  private final Thread thread = Threads.newDaemon("ssyncd-hooks", this::work);
   private long skipped;
   private @Nullable Long skippedNanos;
   private boolean closing;
@@ -87,7 +88,6 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     this.config = config;
     this.node = node;
     this.cluster = cluster;
-    thread.setDaemon(true);
   }
 
   /** Begins to run what waits. */

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.legacy;
 
 import io.ssyncd.daemon.control.Requests;
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -51,7 +52,7 @@ final class OldSocket implements AutoCloseable {
   private final AtomicLong malformed = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
   private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> daemonThread(task, "old-control"));
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-control"));
   private @Nullable OldSocketFile file;
   private volatile String problem = "";
 
@@ -101,7 +102,7 @@ final class OldSocket implements AutoCloseable {
         OldSocketFile made = OldSocketFile.listen(path);
         file = made;
         problem = "";
-        daemonThread(() -> accept(made), "old-control-accept").start();
+        Threads.startDaemon("old-control-accept", () -> accept(made));
         log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
       }
     } catch (IOException e) {
@@ -137,7 +138,7 @@ final class OldSocket implements AutoCloseable {
           continue;
         }
         open.put(client, System.nanoTime());
-        daemonThread(() -> serve(client), "old-control-client").start();
+        Threads.startDaemon("old-control-client", () -> serve(client));
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
@@ -231,11 +232,5 @@ final class OldSocket implements AutoCloseable {
       log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.of(e));
     }
     open.keySet().forEach(this::close);
-  }
-
-  private static Thread daemonThread(Runnable task, String name) {
-    Thread made = new Thread(task, name);
-    made.setDaemon(true);
-    return made;
   }
 }

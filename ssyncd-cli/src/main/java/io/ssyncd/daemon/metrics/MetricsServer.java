@@ -5,6 +5,7 @@ import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.log.LogFigures;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -79,11 +80,7 @@ public final class MetricsServer implements AutoCloseable {
             1,
             TimeUnit.MINUTES,
             new ArrayBlockingQueue<>(MOST_WAITING),
-            task -> {
-              Thread thread = new Thread(task, "metrics");
-              thread.setDaemon(true);
-              return thread;
-            });
+            Threads.daemonFactory("metrics"));
     threads.allowCoreThreadTimeOut(true);
     return threads;
   }

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
@@ -43,12 +44,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   private final Map<String, Shared> documents;
   private final Semaphore places = new Semaphore(MOST_AT_ONCE);
   private final ScheduledExecutorService clock =
-      Executors.newSingleThreadScheduledExecutor(
-          task -> {
-            Thread thread = new Thread(task, "status-page");
-            thread.setDaemon(true);
-            return thread;
-          });
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("status-page"));
 
   /**
    * A page whose curves are empty until {@link #begin}.

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.settings;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -58,9 +59,7 @@ public final class HostLookup {
     if (running != null) {
       return running;
     }
-    Thread thread = new Thread(() -> fresh.resolve(host), "ssyncd-lookup");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.startDaemon("ssyncd-lookup", () -> fresh.resolve(host));
     return fresh;
   }
 

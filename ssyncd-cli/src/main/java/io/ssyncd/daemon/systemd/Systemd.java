@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.systemd;
 
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.time.Duration;
@@ -63,14 +64,7 @@ public final class Systemd implements AutoCloseable {
     this.watched = watchdog != null;
     Duration often = watchdog == null ? ONCE_READY : watchdog.dividedBy(4);
     this.pause = often.compareTo(ONCE_READY) < 0 ? often : ONCE_READY;
-    this.thread =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread made = new Thread(task, "ssyncd-systemd");
-              made.setDaemon(true);
-              return made;
-            });
+    this.thread = new ScheduledThreadPoolExecutor(1, Threads.daemonFactory("ssyncd-systemd"));
     thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
   }
 

@@ -11,6 +11,7 @@ import io.ssyncd.data.Writers;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;
@@ -166,17 +167,17 @@ public final class ClusterData implements ClusterService, Datasets {
 
   private static CompletionStage<Void> inBackground(Step step) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    HostSets.thread(
-            () -> {
-              try {
-                step.run();
-                done.complete(null);
-              } catch (IOException | RuntimeException e) {
-                done.completeExceptionally(
-                    new LogUnavailableException(String.valueOf(e.getMessage()), e));
-              }
-            })
-        .start();
+    Threads.startDaemon(
+        "data",
+        () -> {
+          try {
+            step.run();
+            done.complete(null);
+          } catch (IOException | RuntimeException e) {
+            done.completeExceptionally(
+                new LogUnavailableException(String.valueOf(e.getMessage()), e));
+          }
+        });
     return done;
   }
 

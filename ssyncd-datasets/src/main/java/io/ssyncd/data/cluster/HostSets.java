@@ -6,6 +6,7 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.Writers;
 import io.ssyncd.data.stream.StreamServer;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.Subjects;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -48,7 +49,7 @@ final class HostSets {
   final StatusView view;
   final SortedMap<String, SetLoop> loops = new TreeMap<>();
   private final ScheduledExecutorService ticks =
-      Executors.newSingleThreadScheduledExecutor(HostSets::thread);
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("data"));
   private final Map<String, List<Object>> seen = new HashMap<>();
   private volatile @Nullable StreamServer server;
   private volatile @Nullable Warning deaf;
@@ -251,11 +252,5 @@ final class HostSets {
       Optional.ofNullable(server).ifPresent(StreamServer::close);
     }
     loops.values().forEach(SetLoop::close);
-  }
-
-  static Thread thread(Runnable task) {
-    Thread thread = new Thread(task, "data");
-    thread.setDaemon(true);
-    return thread;
   }
 }

@@ -5,6 +5,7 @@ import io.ssyncd.data.DataException.Reason;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.disk.ZfsPart.Mark;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -272,7 +273,8 @@ final class ZfsPull {
   private void receiveAtOnce(List<Transfer> transfers) throws IOException {
     List<IOException> failures = new CopyOnWriteArrayList<>();
     ExecutorService threads =
-        Executors.newFixedThreadPool(from.streams(), task -> new Thread(task, "data-receive"));
+        Executors.newFixedThreadPool(
+            from.streams(), task -> Threads.newThread("data-receive", task));
     try {
       CompletableFuture.allOf(
               transfers.stream()

@@ -2,6 +2,7 @@ package io.ssyncd.data.stream;
 
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -62,7 +63,7 @@ public final class StreamServer implements AutoCloseable {
       listener.close();
       throw e;
     }
-    start(this::accept, "data-port");
+    Threads.startDaemon("data-port", this::accept);
   }
 
   /** Where it listens. */
@@ -100,7 +101,7 @@ public final class StreamServer implements AutoCloseable {
         if (its < MOST_OF_A_HOST && open.size() < MOST && allowed.test(from)) {
           long since = System.nanoTime();
           open.put(socket, () -> System.nanoTime() - since > Connection.SILENCE.toNanos());
-          start(() -> serve(socket), "data-send");
+          Threads.startDaemon("data-send", () -> serve(socket));
         } else {
           log.debug(
               "Rejected a connection to data.port from {}, which has {} open connections.",
@@ -144,11 +145,5 @@ public final class StreamServer implements AutoCloseable {
     } catch (IOException e) {
       log.warn("Cannot close the socket {}.", socket, e);
     }
-  }
-
-  private static void start(Runnable task, String name) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    thread.start();
   }
 }

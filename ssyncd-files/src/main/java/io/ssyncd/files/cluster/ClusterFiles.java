@@ -4,6 +4,7 @@ import io.ssyncd.files.Blobs;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;
@@ -36,7 +37,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
   private final VersionTable table = new VersionTable(this::changed);
   private final Contents contents;
   private final ScheduledExecutorService loop =
-      Executors.newSingleThreadScheduledExecutor(task -> thread(task, "files"));
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("files"));
   private volatile @Nullable HostSets sets;
   private volatile @Nullable SetReadiness readiness;
   private volatile Runnable news = () -> {};
@@ -147,11 +148,5 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
     if (now != null) {
       now.close();
     }
-  }
-
-  static Thread thread(Runnable task, String name) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    return thread;
   }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.LocalTree;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -33,7 +34,7 @@ final class HostSets implements AutoCloseable {
           0,
           TimeUnit.SECONDS,
           new ArrayBlockingQueue<>(MOST_READS),
-          task -> ClusterFiles.thread(task, "files-disk"));
+          Threads.daemonFactory("files-disk"));
   private final Answers answers;
   private final Peers peers;
 

@@ -7,6 +7,7 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.Withheld;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -78,7 +79,7 @@ final class LocalSet implements AutoCloseable {
     this.copies = new DisplacedCopies(tree, shared);
     this.setup = Setup.of(tree.set());
     this.state = blank();
-    this.thread = ClusterFiles.thread(this::run, "files-" + name);
+    this.thread = Threads.newDaemon("files-" + name, this::run);
     this.memory = memory;
     this.agreement = agreement;
   }

@@ -6,6 +6,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.ClosedWatchServiceException;
@@ -163,9 +164,7 @@ final class TreeWatch implements Closeable {
   void onChange(Runnable news) {
     WatchService from = service;
     if (from != null) {
-      Thread thread = new Thread(() -> listen(from, news), "files-watch");
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("files-watch", () -> listen(from, news));
     }
   }
 

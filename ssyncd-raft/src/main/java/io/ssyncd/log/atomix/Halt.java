@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -59,9 +60,7 @@ final class Halt {
   HaltedError now(String why, Throwable cause) {
     if (reason.compareAndSet(null, why)) {
       log.error("The Raft log is halting: {}", why, cause);
-      Thread teller = new Thread(() -> onHalt.accept(why), "ssyncd-log-halt");
-      teller.setDaemon(true);
-      teller.start();
+      Threads.startDaemon("ssyncd-log-halt", () -> onHalt.accept(why));
     }
     return new HaltedError(why);
   }

@@ -14,6 +14,7 @@ import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.Runway;
 import io.ssyncd.log.atomix.net.Identity;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.concurrent.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -337,13 +338,7 @@ final class Member {
 
   private static ScheduledExecutorService thread(String name) {
     ScheduledThreadPoolExecutor thread =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread made = new Thread(task, name);
-              made.setDaemon(true);
-              return made;
-            });
+        new ScheduledThreadPoolExecutor(1, Threads.daemonFactory(name));
     thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     thread.setContinueExistingPeriodicTasksAfterShutdownPolicy(false);
     thread.setRemoveOnCancelPolicy(true);

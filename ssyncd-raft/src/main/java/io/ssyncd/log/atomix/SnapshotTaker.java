@@ -8,6 +8,7 @@ import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
 import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -83,11 +84,7 @@ final class SnapshotTaker {
             1,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
-            task -> {
-              Thread thread = new Thread(task, "ssyncd-snapshot-" + context.getName());
-              thread.setDaemon(true);
-              return thread;
-            });
+            Threads.daemonFactory("ssyncd-snapshot-" + context.getName()));
     writer.allowCoreThreadTimeOut(true);
   }
 

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -68,18 +69,15 @@ final class SpaceWatch implements Runnable {
         "This member will stop because {}. If it is the leader, it first tries to transfer"
             + " leadership to another member.",
         why);
-    Thread stopper =
-        new Thread(
-            () -> {
-              handOver.run();
-              String text =
-                  why
-                      + "; this member stopped before the disk was full; free some disk space, then"
-                      + " start it again";
-              halt.now(text, new IOException(why));
-            },
-            "ssyncd-log-space");
-    stopper.setDaemon(true);
-    stopper.start();
+    Threads.startDaemon(
+        "ssyncd-log-space",
+        () -> {
+          handOver.run();
+          String text =
+              why
+                  + "; this member stopped before the disk was full; free some disk space, then"
+                  + " start it again";
+          halt.now(text, new IOException(why));
+        });
   }
 }

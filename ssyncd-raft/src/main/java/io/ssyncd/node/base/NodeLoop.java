@@ -1,6 +1,7 @@
 package io.ssyncd.node.base;
 
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.Threads;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -21,14 +22,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
   private final ScheduledThreadPoolExecutor executor;
 
   public NodeLoop(String name) {
-    executor =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread made = new Thread(task, name);
-              made.setDaemon(true);
-              return made;
-            });
+    executor = new ScheduledThreadPoolExecutor(1, Threads.daemonFactory(name));
     executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     executor.setContinueExistingPeriodicTasksAfterShutdownPolicy(false);
     executor.setRemoveOnCancelPolicy(true);

@@ -1,5 +1,6 @@
 package io.ssyncd.node.base;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -36,11 +37,7 @@ public final class TaskQueue {
             5,
             TimeUnit.SECONDS,
             new ArrayBlockingQueue<>(MAX_WAITING),
-            task -> {
-              Thread made = new Thread(task, name);
-              made.setDaemon(true);
-              return made;
-            });
+            Threads.daemonFactory(name));
     thread.allowCoreThreadTimeOut(true);
   }
 

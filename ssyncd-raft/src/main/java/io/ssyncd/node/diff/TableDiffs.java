@@ -4,6 +4,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
 import java.util.UUID;
@@ -62,11 +63,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
             5,
             TimeUnit.SECONDS,
             new ArrayBlockingQueue<>(MAX_WAITING),
-            task -> {
-              Thread made = new Thread(task, "ssyncd-diff-" + self);
-              made.setDaemon(true);
-              return made;
-            });
+            Threads.daemonFactory("ssyncd-diff-" + self));
     thread.allowCoreThreadTimeOut(true);
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -54,8 +55,7 @@ final class NotifyFifo implements AutoCloseable {
   NotifyFifo(Path file, String member, Consumer<VrrpLine> heard) {
     this.file = file;
     this.lines = new VrrpLines(heard);
-    this.reader = new Thread(this::run, "ssyncd-keepalived-" + member);
-    reader.setDaemon(true);
+    this.reader = Threads.newDaemon("ssyncd-keepalived-" + member, this::run);
   }
 
   void begin() {

@@ -1,6 +1,7 @@
 package io.ssyncd.sink.pair;
 
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -54,7 +55,7 @@ public final class BackupListener implements AutoCloseable {
   private final RepeatedFailure complaints = new RepeatedFailure();
   private final Set<BackupLink> links = ConcurrentHashMap.newKeySet();
   private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(task -> daemonThread(task, "old-backups"));
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-backups"));
   private final BooleanSupplier leads;
   private volatile @Nullable ServerSocket server;
   private volatile String problem = "";
@@ -184,7 +185,7 @@ public final class BackupListener implements AutoCloseable {
       server = opened;
       problem = "";
       ServerSocket taken = opened;
-      daemonThread(() -> accept(taken), "old-backups-accept").start();
+      Threads.startDaemon("old-backups-accept", () -> accept(taken));
       log.info("Listening for legacy backups on {}.", name());
     } catch (IOException e) {
       closeQuietly(opened);
@@ -249,8 +250,8 @@ public final class BackupListener implements AutoCloseable {
     // Before anything is told: no change may fall between the two.
     changes.onApplied(link);
     log.info("The legacy backup {} has connected.", link.name());
-    daemonThread(link::hear, "old-backup-hear").start();
-    daemonThread(link::tell, "old-backup-tell").start();
+    Threads.startDaemon("old-backup-hear", link::hear);
+    Threads.startDaemon("old-backup-tell", link::tell);
   }
 
   private void refuse(Socket socket, String why) throws IOException {
@@ -313,11 +314,5 @@ public final class BackupListener implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-  }
-
-  private static Thread daemonThread(Runnable task, String name) {
-    Thread thread = new Thread(task, name);
-    thread.setDaemon(true);
-    return thread;
   }
 }

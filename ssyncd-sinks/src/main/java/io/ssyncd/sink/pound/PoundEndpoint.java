@@ -1,5 +1,6 @@
 package io.ssyncd.sink.pound;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Figure;
@@ -101,12 +102,7 @@ public final class PoundEndpoint implements Endpoint {
     this.config = config;
     this.worker =
         new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread thread = new Thread(task, "pound-" + config.farm() + "-worker");
-              thread.setDaemon(true);
-              return thread;
-            });
+            1, Threads.daemonFactory("pound-" + config.farm() + "-worker"));
     FarmFile farm = new FarmFile(config.farm(), configuration, kept);
     this.link = new PoundLink(config, farm, worker);
     this.source = new PoundSource(link, worker);

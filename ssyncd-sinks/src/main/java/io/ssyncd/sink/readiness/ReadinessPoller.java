@@ -1,5 +1,6 @@
 package io.ssyncd.sink.readiness;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.source.polled.ProcessorTime;
 import io.ssyncd.table.TableView;
@@ -91,9 +92,7 @@ public final class ReadinessPoller implements AutoCloseable {
   public synchronized Readiness get(TableView current) {
     long now = System.nanoTime();
     if (table == null) {
-      Thread thread = new Thread(this::poll, "ssyncd-readiness of " + subject);
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("ssyncd-readiness of " + subject, this::poll);
     } else if (checking) {
       checkingNanos += Math.min(MAX_GAP_NANOS, now - lastGetNanos);
     }

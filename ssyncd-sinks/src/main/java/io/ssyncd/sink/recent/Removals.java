@@ -1,5 +1,6 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -74,12 +75,7 @@ final class Removals implements AutoCloseable {
         tables.config().policies().stream().anyMatch(policy -> policy.persistence().isPresent());
     if (wanted && thread == null && !closed) {
       ScheduledExecutorService made =
-          Executors.newSingleThreadScheduledExecutor(
-              task -> {
-                Thread runner = new Thread(task, "recent-removals");
-                runner.setDaemon(true);
-                return runner;
-              });
+          Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
       thread = made;
       again(PAUSE_MS);
     }

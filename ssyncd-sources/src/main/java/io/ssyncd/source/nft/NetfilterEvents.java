@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.concurrent.locks.LockSupport;
@@ -50,9 +51,7 @@ public final class NetfilterEvents implements Closeable {
   /** Begins to hear, of the network namespace that this thread is in. */
   public NetfilterEvents(Listener listener) {
     this.listener = listener;
-    Thread thread = new Thread(this::run, "netfilter-events");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.startDaemon("netfilter-events", this::run);
   }
 
   private void run() {

@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
@@ -126,9 +127,7 @@ public final class NftSource implements SessionSource {
     stop();
     standby = inStandby;
     session = started;
-    Thread thread = new Thread(started, "nft-source");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.startDaemon("nft-source", started);
   }
 
   @Override

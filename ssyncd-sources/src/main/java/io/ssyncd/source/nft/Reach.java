@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -29,9 +30,7 @@ final class Reach {
   /** What was found last. Never blocks. */
   boolean isThere() {
     if (System.nanoTime() - dueAt >= 0 && looking.compareAndSet(false, true)) {
-      Thread thread = new Thread(this::look, "nft-reach");
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("nft-reach", this::look);
     }
     return there;
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.HttpKey;
@@ -68,8 +69,7 @@ public final class PoundLink implements AutoCloseable {
     this.sent =
         new SentSessions(config, mirror, each -> farm.expired(each, config.clock()), this::later);
     this.frames = new FrameIntake(mirror, sent, farm, config.clock(), time);
-    this.reader = new Thread(this::read, "pound-" + config.farm());
-    this.reader.setDaemon(true);
+    this.reader = Threads.newDaemon("pound-" + config.farm(), this::read);
   }
 
   /** Begins to connect; returns at once. */

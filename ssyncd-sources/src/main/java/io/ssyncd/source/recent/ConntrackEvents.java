@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.program.Kin;
@@ -77,9 +78,7 @@ final class ConntrackEvents {
     if (tool.isPresent()) {
       Run run = new Run(tool.get(), onHint);
       current = run;
-      Thread thread = new Thread(run, "conntrack-events");
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("conntrack-events", run);
     } else if (config.wanted() && !absenceTold) {
       absenceTold = true;
       log.info(

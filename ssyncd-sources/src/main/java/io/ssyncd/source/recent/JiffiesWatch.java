@@ -1,6 +1,7 @@
 package io.ssyncd.source.recent;
 
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -27,9 +28,7 @@ public final class JiffiesWatch implements AutoCloseable {
   /** Begins to look at this clock. */
   public JiffiesWatch(JiffiesClock clock) {
     this.clock = clock;
-    Thread thread = new Thread(this::watch, "jiffies-watch");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.startDaemon("jiffies-watch", this::watch);
   }
 
   private void watch() {

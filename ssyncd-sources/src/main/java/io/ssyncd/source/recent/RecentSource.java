@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
@@ -69,9 +70,7 @@ public final class RecentSource implements SessionSource {
     stop();
     standby = inStandby;
     session = started;
-    Thread thread = new Thread(started, "recent-source");
-    thread.setDaemon(true);
-    thread.start();
+    Threads.startDaemon("recent-source", started);
     newFlows.start(started::hint);
   }
 

@@ -10,6 +10,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.SupportedCipherSuiteFilter;
 import io.ssyncd.log.LogWarning;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.Credentials;
 import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
@@ -73,18 +74,13 @@ public final class Tls {
     this.seen = files.fingerprint();
     this.exposure = files.exposure();
     this.present = open(0);
-    this.handshakes = Executors.newSingleThreadExecutor(this::thread);
+    // Handshakes are computed on their own thread, so that they cannot delay heartbeats.
+    this.handshakes =
+        Executors.newSingleThreadExecutor(Threads.daemonFactory("ssyncd-tls-" + self.member()));
     log.info(
         "Members authenticate each other with TLS. The certificate of {} is valid until {}.",
         self,
         present.credentials.validUntil());
-  }
-
-  /** What a handshake computes is computed beside the threads that members' heartbeats need. */
-  private Thread thread(Runnable task) {
-    Thread thread = new Thread(task, "ssyncd-tls-" + self.member());
-    thread.setDaemon(true);
-    return thread;
   }
 
   private Present open(long generation) throws CredentialsException {

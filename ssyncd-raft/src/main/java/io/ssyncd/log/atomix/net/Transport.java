@@ -15,6 +15,7 @@ import io.netty.util.NetUtil;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
@@ -31,10 +32,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,8 +115,12 @@ public final class Transport {
     this.tls = proofs.tls();
     this.complaints = new Complaints(identity.self());
     this.lobby = new Lobby(counters, complaints);
-    this.loops = new NioEventLoopGroup(THREADS, named("ssyncd-net-" + identity.self()));
-    this.resolver = Executors.newSingleThreadExecutor(named("ssyncd-dns-" + identity.self()));
+    this.loops =
+        new NioEventLoopGroup(
+            THREADS, Threads.numberedDaemonFactory("ssyncd-net-" + identity.self()));
+    this.resolver =
+        Executors.newSingleThreadExecutor(
+            Threads.numberedDaemonFactory("ssyncd-dns-" + identity.self()));
     this.directory = new Directory(identity.members());
     this.allowed = new Allowed(identity.self(), allow, directory, resolver);
     this.bootstrap =
@@ -395,14 +398,5 @@ public final class Transport {
     if (tls != null) {
       tls.close();
     }
-  }
-
-  private static ThreadFactory named(String name) {
-    AtomicInteger count = new AtomicInteger();
-    return task -> {
-      Thread thread = new Thread(task, name + "-" + count.incrementAndGet());
-      thread.setDaemon(true);
-      return thread;
-    };
   }
 }
