@@ -6,6 +6,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
 import io.ssyncd.files.TreeRules;
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
 import java.io.IOException;
@@ -57,7 +58,7 @@ final class TreeWatch implements Closeable {
   private boolean changed = true;
   private long changedNanos;
   private long scannedNanos;
-  private Duration patience;
+  private final Backoff patience;
   private final Settling settling;
 
   /** Whether a restless path has changed since the last scan. That makes no scan due. */
@@ -80,7 +81,7 @@ final class TreeWatch implements Closeable {
     this.excludes = excludes;
     this.settle = settle;
     this.nanos = nanos;
-    this.patience = settle;
+    this.patience = new Backoff(settle, WATCHED, Duration.ofMillis(100));
     this.settling = new Settling(settle, nanos);
     this.service = open(root);
     this.place = place();
@@ -144,14 +145,14 @@ final class TreeWatch implements Closeable {
   void noteDuringScan() {
     if (hear()) {
       again();
-      patience = settle;
+      patience.reset();
     }
   }
 
   private long dueInNanos(long now) {
     long periodic = (complete ? WATCHED : UNWATCHED).toNanos() - (now - scannedNanos);
     long anyway = Math.min(periodic, settling.dueInNanos(now));
-    return changed ? Math.min(anyway, patience.toNanos() - (now - changedNanos)) : anyway;
+    return changed ? Math.min(anyway, patience.current().toNanos() - (now - changedNanos)) : anyway;
   }
 
   /** In how many milliseconds that may be, if nothing is told before. */
@@ -294,7 +295,7 @@ final class TreeWatch implements Closeable {
   void scanEnds(boolean whole) {
     awaitsOpenFile = false;
     if (whole) {
-      patience = settle;
+      patience.reset();
     } else {
       backOff();
     }
@@ -311,8 +312,7 @@ final class TreeWatch implements Closeable {
 
   private void backOff() {
     again();
-    Duration next = patience.multipliedBy(2).plusMillis(100);
-    patience = next.compareTo(WATCHED) < 0 ? next : WATCHED;
+    patience.increase();
   }
 
   boolean isComplete() {

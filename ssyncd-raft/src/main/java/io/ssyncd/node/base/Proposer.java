@@ -3,6 +3,7 @@ package io.ssyncd.node.base;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;

@@ -1,8 +1,8 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;

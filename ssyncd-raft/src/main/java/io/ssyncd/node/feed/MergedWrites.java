@@ -1,9 +1,9 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;

@@ -1,6 +1,6 @@
 package io.ssyncd.node.feed;
 
-import io.ssyncd.node.base.Backoff;
+import io.ssyncd.log.concurrent.Backoff;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

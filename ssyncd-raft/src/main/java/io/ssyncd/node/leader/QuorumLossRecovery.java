@@ -1,12 +1,12 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.feed.Feeds;

@@ -2,7 +2,7 @@ package io.ssyncd.node.merge;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
-import io.ssyncd.node.base.Backoff;
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.session.Mutation;

@@ -1,9 +1,9 @@
 package io.ssyncd.node.readiness;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
-import io.ssyncd.node.base.Backoff;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

@@ -3,11 +3,11 @@ package io.ssyncd.node.feed;
 import static io.ssyncd.node.TestCluster.F1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.Backoff;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.session.Scope;

@@ -1,8 +1,10 @@
 package io.ssyncd.sink.pound;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.source.pound.PoundConnection;
 import io.ssyncd.source.pound.PoundLink;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
@@ -22,8 +24,8 @@ final class CatchUpDump {
   /** The first dump of a burst is not put off for longer. */
   private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  private static final long FIRST_SPACING_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final long LONGEST_SPACING_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final Duration FIRST_SPACING = Duration.ofSeconds(1);
+  private static final Duration LONGEST_SPACING = Duration.ofSeconds(30);
 
   /** After this time without a write, the spacing starts again at its shortest. */
   private static final long BACKOFF_RESET_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -40,7 +42,7 @@ final class CatchUpDump {
   private long firstWriteNanos;
   private long lastWriteNanos = System.nanoTime() - BACKOFF_RESET_NANOS;
   private long notBeforeNanos;
-  private long spacingNanos;
+  private final Backoff spacing = new Backoff(FIRST_SPACING, LONGEST_SPACING);
 
   /**
    * @param writing held during each write
@@ -54,7 +56,7 @@ final class CatchUpDump {
   synchronized void afterWrite(PoundConnection pound) {
     long now = System.nanoTime();
     if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
-      spacingNanos = FIRST_SPACING_NANOS;
+      spacing.reset();
       notBeforeNanos = now;
     }
     lastWriteNanos = now;
@@ -108,8 +110,7 @@ final class CatchUpDump {
       return null;
     }
     pendingConnection = null;
-    notBeforeNanos = now + spacingNanos;
-    spacingNanos = Math.min(2 * spacingNanos, LONGEST_SPACING_NANOS);
+    notBeforeNanos = now + spacing.next().toNanos();
     return pound;
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pair;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.source.pound.MalformedFrameException;
@@ -156,7 +157,7 @@ public final class ImportRun {
 
   private void followUntilTheEnd(Progress progress)
       throws IOException, ImportOverException, InterruptedException {
-    Duration pause = FIRST_PAUSE;
+    Backoff backoff = new Backoff(FIRST_PAUSE, LONGEST_PAUSE);
     while (goesOn()) {
       try (Socket socket = connect()) {
         follow(socket, progress);
@@ -175,10 +176,10 @@ public final class ImportRun {
               e);
         }
         // One that sends garbage as soon as it is connected is not asked again at once.
-        pause = absence.lasted() ? FIRST_PAUSE : pause;
-        waitFor(pause, progress);
-        Duration twice = pause.multipliedBy(2);
-        pause = twice.compareTo(LONGEST_PAUSE) > 0 ? LONGEST_PAUSE : twice;
+        if (absence.lasted()) {
+          backoff.reset();
+        }
+        waitFor(backoff.next(), progress);
       } catch (Failure e) {
         throw (ImportOverException) e.getCause();
       }

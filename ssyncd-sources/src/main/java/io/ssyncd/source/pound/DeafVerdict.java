@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Backoff;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -9,13 +10,13 @@ import org.jspecify.annotations.Nullable;
  * so it is asked again, and less and less often. Thread-safe.
  */
 final class DeafVerdict {
-  private final PoundLinkConfig.BackOff pauses;
+  private final Backoff pauses;
   private @Nullable PeerProcess process;
   private int dumps;
   private long againNanos;
 
   DeafVerdict(PoundLinkConfig.BackOff pauses) {
-    this.pauses = pauses;
+    this.pauses = pauses.newBackoff();
   }
 
   /**
@@ -26,7 +27,10 @@ final class DeafVerdict {
   synchronized int passed(PeerProcess on, long nowNanos) {
     dumps = on.equals(process) ? dumps + 1 : 1;
     process = on;
-    againNanos = nowNanos + pauses.after(dumps - 1).toNanos();
+    if (dumps == 1) {
+      pauses.reset();
+    }
+    againNanos = nowNanos + pauses.next().toNanos();
     return dumps;
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -245,7 +246,7 @@ public final class PoundLink implements AutoCloseable {
   // ---- the reading thread ----
 
   private void read() {
-    int failures = 0;
+    Backoff backoff = config.reconnect().newBackoff();
     while (!closing) {
       boolean useful = false;
       try {
@@ -262,8 +263,12 @@ public final class PoundLink implements AutoCloseable {
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
         health.broken(unreachable("internal error: " + e));
       }
-      failures = useful ? 0 : failures + 1;
-      pause(config.reconnect().after(failures));
+      if (useful) {
+        backoff.reset();
+      } else {
+        backoff.increase();
+      }
+      pause(backoff.current());
     }
   }
 

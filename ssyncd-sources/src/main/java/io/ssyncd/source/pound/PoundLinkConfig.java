@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
@@ -70,10 +71,13 @@ public record PoundLinkConfig(
     /** From 5 s to 60 s: Pound's sweep takes away what the one before has left. */
     public static final BackOff DEAF = new BackOff(Duration.ofSeconds(5), Duration.ofSeconds(60));
 
-    /** The wait after {@code failures} failures in a row. */
-    Duration after(int failures) {
-      long ms = least.toMillis() << Math.min(failures, 20);
-      return Duration.ofMillis(Math.min(ms, most.toMillis()));
+    private static final int MAX_DOUBLINGS = 20;
+
+    /** Returns a new sequence of delays in whole milliseconds, none longer than {@code most}. */
+    Backoff newBackoff() {
+      long maxMillis = Math.min(least.toMillis() << MAX_DOUBLINGS, most.toMillis());
+      return new Backoff(
+          Duration.ofMillis(Math.min(least.toMillis(), maxMillis)), Duration.ofMillis(maxMillis));
     }
   }
 

@@ -1,5 +1,7 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Backoff;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -7,10 +9,11 @@ import java.util.concurrent.TimeUnit;
  * repeated dumps under load have crashed Pound. Not thread-safe.
  */
 final class ReconnectLimit {
-  private static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(2);
-  private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(5);
+  private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
+  private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
   private static final long BACKOFF_RESET_NANOS = TimeUnit.MINUTES.toNanos(10);
 
+  private final Backoff backoff = new Backoff(FIRST_PAUSE, MAX_PAUSE);
   private long lastNanos;
 
   /** Zero before the first reconnection. */
@@ -20,12 +23,11 @@ final class ReconnectLimit {
   boolean tryAcquire(long nowNanos) {
     long sinceNanos = nowNanos - lastNanos;
     if (pauseNanos == 0 || sinceNanos >= BACKOFF_RESET_NANOS) {
-      pauseNanos = FIRST_PAUSE_NANOS;
-    } else if (sinceNanos >= pauseNanos) {
-      pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
-    } else {
+      backoff.reset();
+    } else if (sinceNanos < pauseNanos) {
       return false;
     }
+    pauseNanos = backoff.next().toNanos();
     lastNanos = nowNanos;
     return true;
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -37,8 +39,8 @@ final class ConntrackEvents {
   static final int READ_BYTES = 8 * 1024;
 
   private static final long BETWEEN_READS_MS = 20;
-  private static final long BACKOFF_MS = 1_000;
-  private static final long BACKOFF_MOST_MS = 60_000;
+  private static final Duration INITIAL_BACKOFF = Duration.ofSeconds(1);
+  private static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
 
   /** A tool that ran for so long had not come to fail. */
   private static final long GOOD_RUN_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -156,7 +158,7 @@ final class ConntrackEvents {
 
     @Override
     public void run() {
-      long pause = BACKOFF_MS;
+      Backoff backoff = new Backoff(INITIAL_BACKOFF, MAX_BACKOFF);
       try {
         while (true) {
           boolean before = heard;
@@ -169,11 +171,12 @@ final class ConntrackEvents {
           }
           restarts.incrementAndGet();
           failed(end);
-          pause = System.nanoTime() - began >= GOOD_RUN_NANOS ? BACKOFF_MS : pause;
-          if (stopped.tryAcquire(pause, TimeUnit.MILLISECONDS)) {
+          if (System.nanoTime() - began >= GOOD_RUN_NANOS) {
+            backoff.reset();
+          }
+          if (stopped.tryAcquire(backoff.next().toMillis(), TimeUnit.MILLISECONDS)) {
             return;
           }
-          pause = Math.min(BACKOFF_MOST_MS, 2 * pause);
         }
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();

@@ -3,9 +3,11 @@ package io.ssyncd.source.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.source.pound.PoundLinkConfig.BackOff;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -38,11 +40,11 @@ class PoundLinkConfigTest {
 
   @Test
   void waitsGrowToTheirBound() {
-    BackOff backOff = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
-    assertThat(backOff.after(0)).hasMillis(20);
-    assertThat(backOff.after(3)).hasMillis(160);
-    assertThat(backOff.after(7)).hasSeconds(2);
-    assertThat(backOff.after(Integer.MAX_VALUE)).hasSeconds(2);
+    Backoff backoff = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2)).newBackoff();
+    assertThat(Stream.generate(backoff::next).limit(9).map(Duration::toMillis))
+        .containsExactly(20L, 40L, 80L, 160L, 320L, 640L, 1_280L, 2_000L, 2_000L);
+    assertThat(new BackOff(Duration.ofSeconds(3), Duration.ofSeconds(2)).newBackoff().next())
+        .hasSeconds(2);
   }
 
   @Test
