@@ -3,6 +3,7 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,7 +25,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
 
   private final Main tool;
   private final boolean terminal = Terminal.own().err() && Terminal.own().moves();
-  private final Thread interrupted = new Thread(this::stopped, "import-stopped");
+  private final Thread interrupted = Threads.newThread("import-stopped", this::stopped);
   private final CountDownLatch over = new CountDownLatch(1);
 
   /** Null until the daemon was asked. */

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
@@ -15,8 +16,7 @@ final class Patience implements AutoCloseable {
   Patience(SocketChannel channel, Duration most) {
     this.channel = channel;
     this.mostNanos = most.toNanos();
-    this.thread = new Thread(this::watch, "patience");
-    thread.setDaemon(true);
+    this.thread = Threads.newDaemon("patience", this::watch);
     thread.start();
   }
 

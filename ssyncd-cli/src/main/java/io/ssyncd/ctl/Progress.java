@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.PrintStream;
 import java.time.Duration;
 
@@ -14,7 +15,7 @@ final class Progress implements AutoCloseable {
   private final PrintStream err;
   private final String what;
   private final long beganNanos = System.nanoTime();
-  private final Thread thread = new Thread(this::show, "progress");
+  private final Thread thread = Threads.newDaemon("progress", this::show);
   private volatile String detail = "";
   private boolean shown;
 
@@ -25,7 +26,6 @@ final class Progress implements AutoCloseable {
     this.err = err;
     this.what = what;
     if (terminal.err() && terminal.moves()) {
-      thread.setDaemon(true);
       thread.start();
     }
   }

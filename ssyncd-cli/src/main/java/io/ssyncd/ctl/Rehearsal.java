@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -49,9 +50,7 @@ final class Rehearsal {
     Path socket = dir.resolve("s");
     try (ServerSocketChannel daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       daemon.bind(UnixDomainSocketAddress.of(socket));
-      Thread answers = new Thread(() -> answer(daemon), "daemon");
-      answers.setDaemon(true);
-      answers.start();
+      Threads.startDaemon("daemon", () -> answer(daemon));
       PrintStream nowhere =
           new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
       for (String[] line : PLAY) {

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -28,7 +29,7 @@ final class Screen implements AutoCloseable {
   private final PrintStream out;
   private final InputStream keys;
   private final String before;
-  private final Thread restore = new Thread(this::restore, "screen");
+  private final Thread restore = Threads.newThread("screen", this::restore);
   private boolean restored;
 
   private Screen(PrintStream out, InputStream keys, String before) {
