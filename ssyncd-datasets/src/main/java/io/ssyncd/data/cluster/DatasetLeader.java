@@ -1,0 +1,204 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Generation;
+import io.ssyncd.data.Writers;
+import io.ssyncd.node.WriteOrder;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Performs the leader's work for one dataset: makes it live (writable) on this member, takes
+ * snapshots and commits them to the Raft log. Runs on the dataset's thread, unless a method says
+ * otherwise.
+ */
+final class DatasetLeader {
+  private static final Logger log = LoggerFactory.getLogger(DatasetLeader.class);
+  private static final Duration HOOKS_TIMEOUT = Duration.ofSeconds(30);
+
+  /** How long a command waits for the promotion of a member that has just been elected. */
+  private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
+
+  private final String name;
+  private final Cluster cluster;
+  private final LocalSet local;
+  private final Follower follower;
+  private final Writers writers;
+  private final LocalDatasetState state;
+  private volatile @Nullable Term latestTerm;
+
+  /** Is reused by every attempt that starts from the same catalogue. */
+  private @Nullable Takeover takeover;
+
+  /**
+   * One period of this member's leadership.
+   *
+   * @param ready completes when the dataset is live here, or at once if it has not been started
+   */
+  record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
+
+  DatasetLeader(
+      Cluster cluster,
+      LocalSet local,
+      Follower follower,
+      Writers writers,
+      LocalDatasetState state) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.follower = follower;
+    this.writers = writers;
+    this.state = state;
+  }
+
+  /** Records a promotion and returns the new term's {@code ready}. Any thread may call it. */
+  CompletableFuture<Void> beginTerm(long epoch, WriteOrder.Fence fence) {
+    Term term = new Term(epoch, fence, new CompletableFuture<>());
+    latestTerm = term;
+    if (cluster.catalogue(name) == null) {
+      term.ready().complete(null);
+    }
+    return term.ready();
+  }
+
+  /** Returns the current term, or null if this member does not lead or has released the dataset. */
+  @Nullable Term activeTerm() {
+    Term term = latestTerm;
+    return term != null && term.fence().holds() && term.epoch() > state.releasedToEpoch
+        ? term
+        : null;
+  }
+
+  /**
+   * Starts replication from this member's data and returns the newest generation.
+   *
+   * @param force whether to restart a dataset that is already started
+   * @param scheduleStep is called once the new catalogue is committed, so that the loop continues
+   *     even if the rest of this method fails
+   */
+  Generation start(boolean force, Runnable scheduleStep) throws IOException {
+    cluster.catchUp();
+    Catalogue before = cluster.catalogue(name);
+    if (before != null && !force) {
+      throw DataException.refused(
+          "dataset "
+              + name
+              + " is already started. Use --force to restart replication from this member's"
+              + " data");
+    }
+    Term term = requireLeadership();
+    local.disk.check();
+    local.disk.recover(term.epoch());
+    String id = local.disk.adopt(term.epoch());
+    Generation first =
+        local.first(term.epoch(), before == null ? 0 : before.newest().name().number());
+    cluster.commit(
+        name,
+        before,
+        new Catalogue(
+            term.epoch(),
+            cluster.self,
+            id,
+            "started with generation " + first.name(),
+            List.of(first),
+            new TreeMap<>()));
+    state.liveEpoch = 0;
+    scheduleStep.run();
+    Generation captured = commitSnapshot(term, SyncMode.ROUTINE);
+    state.facts = local.disk.facts();
+    return captured;
+  }
+
+  /** Commits a snapshot that an operator has requested. */
+  SnapshotResult forceSnapshot() throws IOException {
+    Generation captured = commitSnapshot(requireLeadership(), SyncMode.FORCED);
+    // Refresh the facts now, so that the warning about unreplicated data appears at once.
+    state.facts = local.disk.facts();
+    return new SnapshotResult(captured, !state.facts.unreplicated().isEmpty());
+  }
+
+  /**
+   * Makes the dataset live if necessary, commits its current state and prunes old snapshots.
+   *
+   * @return the newest generation, which is the previous one if the data has not changed
+   */
+  Generation commitSnapshot(Term term, SyncMode mode) throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    if (catalogue.epoch() == term.epoch() && term.ready().isDone() && !local.hasLive(catalogue)) {
+      state.liveEpoch = 0;
+      state.takeoverFailed = local.disk.liveId() == null;
+      throw DataException.refused(
+          "the live dataset (the writable copy) was deleted or replaced. To replicate the data that"
+              + " is now at its path, run ssyncdctl data start "
+              + name
+              + " --force");
+    }
+    if (state.liveEpoch != term.epoch()) {
+      catalogue = takeOver(catalogue, term.epoch());
+      log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
+      state.liveEpoch = term.epoch();
+      state.hasData = true;
+      writers.live(name);
+      term.ready().complete(null);
+    } else {
+      // Mount every part again, because writes to the path of an unmounted part are not replicated.
+      local.disk.goLive(term.epoch());
+    }
+    if (mode == SyncMode.ROUTINE) {
+      local.requireSpace(catalogue, cluster::isReachable);
+    }
+    Catalogue next =
+        catalogue
+            .with(local.capture(catalogue, mode == SyncMode.FORCED))
+            .retained(cluster.config, cluster.balancers(), System.currentTimeMillis());
+    cluster.commit(name, catalogue, next);
+    local.prune(next, next.newest());
+    return next.newest();
+  }
+
+  private Catalogue takeOver(Catalogue catalogue, long epoch) throws IOException {
+    if (takeover == null || !takeover.startsFrom(catalogue)) {
+      takeover = new Takeover(cluster, local, follower, catalogue);
+    }
+    try {
+      return takeover.run(epoch);
+    } catch (IOException e) {
+      if (activeTerm() != null) {
+        state.takeoverFailed = true;
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Waits until the hooks have stopped the programs that write to the dataset. It also returns when
+   * {@code abort} is true or the timeout expires.
+   */
+  void awaitWriters(BooleanSupplier abort) throws IOException {
+    if (!Waits.until(() -> writers.stopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
+      log.warn(
+          "Dataset {}: the hooks did not finish within {} s. Taking the dataset offline anyway.",
+          name,
+          HOOKS_TIMEOUT.toSeconds());
+    }
+  }
+
+  private Term requireLeadership() throws IOException {
+    Waits.until(() -> activeTerm() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
+    Term term = activeTerm();
+    if (term == null) {
+      throw new IOException(
+          cluster.self
+              + " is not the leader, and a dataset is live (writable) only on the leader. Run the"
+              + " command on the leader, or run ssyncdctl switch master first");
+    }
+    return term;
+  }
+}

@@ -1,0 +1,81 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
+
+/**
+ * Decides whether a dataset could go live on this member with current data. Any thread may call it,
+ * and it never accesses the disk.
+ */
+final class DatasetReadiness {
+  private final Cluster cluster;
+  private final Follower follower;
+  private final LocalDatasetState state;
+
+  /** Is guarded by its own monitor. */
+  private final CopyAge age;
+
+  DatasetReadiness(Cluster cluster, Follower follower, LocalDatasetState state) {
+    this.cluster = cluster;
+    this.follower = follower;
+    this.state = state;
+    this.age = new CopyAge(cluster.config.every());
+  }
+
+  /**
+   * Returns the readiness as of the last replication step.
+   *
+   * @param incomplete whether the live dataset contains nested data that is not replicated
+   */
+  Readiness evaluate(Catalogue catalogue, boolean incomplete) {
+    Exception lastFailure = state.failure;
+    Readiness copy;
+    synchronized (age) {
+      copy =
+          age.judge(
+              catalogue,
+              cluster.self,
+              follower.pulled.sum(),
+              lastFailure != null,
+              System.nanoTime());
+    }
+    if (!state.hasData) {
+      return Readiness.unavailable("this member has no complete replica");
+    }
+    if (state.takeoverFailed) {
+      return Readiness.unavailable(
+          "the dataset failed to go live (become the writable copy) on this member");
+    }
+    if (state.liveEpoch == 0
+        && lastFailure != null
+        && DataException.reasonOf(lastFailure) == Reason.BUSY) {
+      return Readiness.unavailable(
+          "the dataset is still in use by a process or a mount (data-busy)");
+    }
+    if (!catalogue.live().equals(cluster.self)) {
+      if (!state.facts.obstacles().isEmpty()
+          || (lastFailure != null && follower.isLivePathBlocked())) {
+        return Readiness.unavailable(
+            "the dataset would fail to go live (become writable) if this member became leader"
+                + " (data-failed)");
+      }
+      if (incomplete) {
+        copy =
+            copy.worse(
+                Readiness.notReady(
+                    "the replica lacks the subvolumes or mounts that are nested in the dataset on "
+                        + catalogue.live()
+                        + " (data-nested)"));
+      }
+    }
+    return state.inspected
+        ? copy
+        : copy.worse(
+            Readiness.catchingUp(
+                "ssyncd has not yet checked this member's replica of the dataset",
+                0,
+                Duration.ZERO));
+  }
+}

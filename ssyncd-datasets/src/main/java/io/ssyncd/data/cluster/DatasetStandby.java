@@ -1,0 +1,84 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.DataException;
+import io.ssyncd.data.Generation;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs a standby's work for one dataset: decides when the local replica may be updated from the
+ * leader. {@link Follower} does the transfer. Runs on the dataset's thread.
+ */
+final class DatasetStandby {
+  private final String name;
+  private final Cluster cluster;
+  private final LocalSet local;
+  private final Follower follower;
+  private final DatasetLeader leader;
+  private final LocalDatasetState state;
+
+  DatasetStandby(
+      Cluster cluster,
+      LocalSet local,
+      Follower follower,
+      DatasetLeader leader,
+      LocalDatasetState state) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.follower = follower;
+    this.leader = leader;
+    this.state = state;
+  }
+
+  /**
+   * Pulls at most one generation.
+   *
+   * @return the replica's newest generation, or null unless the dataset is live on another member
+   *     that is the current leader
+   */
+  @Nullable Generation sync(SyncMode mode) throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    if (catalogue.live().equals(cluster.self)) {
+      return null; // The dataset stays live here until a new leader requests it.
+    }
+    if (state.liveEpoch != 0) {
+      state.liveEpoch = 0;
+      leader.awaitWriters(cluster.link::leads);
+    }
+    return catalogue.epoch() == cluster.epoch()
+        ? follower.follow(catalogue, mode == SyncMode.FORCED)
+        : null;
+  }
+
+  /**
+   * Pulls the newest committed generation at an operator's request.
+   *
+   * @param scheduleStep is called before the transfer, so that a regular step follows it
+   */
+  Generation forcePull(Runnable scheduleStep) throws IOException {
+    cluster.catchUp();
+    Generation newest = cluster.started(name).newest();
+    if (cluster.started(name).live().equals(cluster.self)) {
+      throw DataException.refused(
+          "dataset "
+              + name
+              + " is live on this member (this is the writable copy), so there is nothing to"
+              + " pull");
+    }
+    scheduleStep.run();
+    // Pull twice, because the first pull may only complete an earlier generation.
+    for (int i = 0; i < 2; i++) {
+      local.disk.recover(cluster.epoch());
+      Generation held = sync(SyncMode.FORCED);
+      if (held != null && !newest.isAfter(held)) {
+        return held;
+      }
+    }
+    throw new IOException(
+        "dataset snapshot "
+            + newest.name()
+            + " is not available yet, because the leader has not made the dataset writable or"
+            + " taken a snapshot of it. Try again later");
+  }
+}

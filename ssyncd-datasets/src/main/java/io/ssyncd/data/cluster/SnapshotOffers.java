@@ -1,0 +1,78 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import java.io.IOException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves other members' requests for the snapshots of one dataset. Runs on the dataset's thread.
+ */
+final class SnapshotOffers {
+  private final String name;
+  private final Cluster cluster;
+  private final LocalSet local;
+  private final DatasetLeader leader;
+  private final LocalDatasetState state;
+
+  SnapshotOffers(Cluster cluster, LocalSet local, DatasetLeader leader, LocalDatasetState state) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.leader = leader;
+    this.state = state;
+  }
+
+  /**
+   * Serves {@link RemoteSet#offer}. The leader commits the offer first, so that the snapshot is not
+   * pruned during the transfer.
+   *
+   * @param held the newest generation that the requesting member has
+   * @param preferred a generation whose transfer the requesting member wants to resume
+   */
+  Optional<Offered> offer(String member, @Nullable Generation held, @Nullable Generation preferred)
+      throws IOException {
+    Catalogue catalogue = cluster.started(name);
+    boolean preferredAvailable =
+        preferred != null
+            && preferred.isAfter(held)
+            && catalogue.bases().contains(preferred.name())
+            && local.disk.snapshots().contains(preferred.snapshot());
+    Generation complete =
+        preferredAvailable
+            ? preferred
+            : catalogue.newest().isAfter(held) ? local.whole(catalogue) : null;
+    Generation newer = complete != null && complete.isAfter(held) ? complete : null;
+    if (catalogue.live().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
+      cluster.commit(
+          name, catalogue, catalogue.reported(member, held, newer, System.currentTimeMillis()));
+    }
+    return prepareOffer(newer);
+  }
+
+  /**
+   * Serves {@link RemoteSet#release}: takes the live dataset offline and offers its final snapshot.
+   *
+   * @param catalogue the new leader's catalogue, because this member may have stopped Raft already
+   */
+  Optional<Offered> release(long epoch, Catalogue catalogue) throws IOException {
+    leader.awaitWriters(() -> epoch < cluster.epoch());
+    if (epoch < Math.max(cluster.epoch(), state.releasedToEpoch)) {
+      throw new IOException(
+          "the request comes from a former leader; another leader has taken over (the request"
+              + " has epoch "
+              + epoch
+              + ")");
+    }
+    state.releasedToEpoch = epoch;
+    state.liveEpoch = 0;
+    local.disk.recover(epoch);
+    return prepareOffer(local.release(catalogue));
+  }
+
+  private Optional<Offered> prepareOffer(@Nullable Generation generation) throws IOException {
+    return generation == null
+        ? Optional.empty()
+        : Optional.of(new Offered(generation, local.disk.offer(generation.name())));
+  }
+}
