@@ -1,15 +1,12 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Displaced.Cause;
-import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
-import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.SetVersion.State;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -19,13 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings this member to the cluster's version of a set, step by step: {@link Preparation}, {@link
- * VersionSwitch}, then the reload. Runs on the set's thread, unless a method says otherwise.
+ * Decides this member's next step towards the cluster's version of a file set, and retries after a
+ * failure. {@link VersionInstaller} puts the files in place, and {@link ServiceReloader} reloads
+ * the service. Runs on the file set's thread, unless a method says otherwise.
  */
 final class MemberSteps {
-  /** Somebody may be editing: what fails so often, one after the other, fails for good. */
-  private static final int MOST_FAILURES = 3;
-
   private static final Logger log = LoggerFactory.getLogger(MemberSteps.class);
 
   private final String name;
@@ -35,23 +30,13 @@ final class MemberSteps {
   private final Contents contents;
   private final Proposals proposals;
   private final OwnVersions ownVersions;
-  private final WayBack wayBack;
-  private final Preparation preparation;
-  private final VersionSwitch versionSwitch;
-  private final Runnable tell;
+  private final ReloadState reloadState;
+  private final VersionInstaller installer;
+  private final ServiceReloader reloader;
 
-  private int failures;
-
-  private Progress reloaded;
   private String behind = "";
-
-  /** The version whose reload local edits hold up, and since when. */
-  private long blocked;
-
-  private long blockedNanos;
   private long stuck;
   private long againNanos;
-  private volatile long turn;
 
   /** Runs {@code tell} before what may take long, so that others know of it. */
   MemberSteps(
@@ -68,22 +53,20 @@ final class MemberSteps {
     this.contents = shared.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.wayBack = new WayBack(tree, contents, shared.tuning().retryRefused());
-    this.preparation =
-        new Preparation(tree, shared, proposals, tell, refusal -> reloaded = refusal);
-    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals, ownVersions);
-    this.tell = tell;
-    this.reloaded = Progress.ready(memory.reloaded());
+    this.reloadState = new ReloadState(memory);
+    this.installer =
+        new VersionInstaller(tree, memory, shared, proposals, ownVersions, reloadState, tell);
+    this.reloader = new ServiceReloader(tree, memory, shared, installer, reloadState, tell);
   }
 
   /** The newest version that was to be written and checked here. */
   Progress prepared() {
-    return preparation.progress();
+    return installer.preparationProgress();
   }
 
   /** The newest one that the service was to read. */
   Progress reloaded() {
-    return reloaded;
+    return reloadState.progress();
   }
 
   /** Why this host is not where the cluster is; empty if it is, or gets there. */
@@ -97,9 +80,7 @@ final class MemberSteps {
    * @return whether that is news
    */
   boolean turn(long version) {
-    boolean news = turn != version;
-    turn = version;
-    return news;
+    return reloadState.permit(version);
   }
 
   /** One version at a time: the staged one, or else the current one. */
@@ -111,7 +92,7 @@ final class MemberSteps {
 
   /** One step further, if there is one to make. */
   void follow() {
-    wayBack.keepManifest(held());
+    installer.ensureLiveManifest();
     SetVersion wanted = wanted();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && stuck == number && System.nanoTime() - againNanos < 0) {
@@ -125,14 +106,15 @@ final class MemberSteps {
         }
         bring(wanted);
       }
-      preparation.discardUnless(number);
+      installer.discardStagedUnless(number);
       ownVersions.settle();
       SetVersion own = shared.table().of(name).of(memory.unproven());
       if (own != null && own.state() == State.PROVEN) {
         memory.unproven(0);
       }
+      Progress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.live()) {
-        reloaded = Progress.ready(memory.reloaded()); // what it could not switch to was taken back
+        reloadState.reset(); // what it could not switch to was taken back
       }
       stuck = 0;
       behind = wanted == null ? withoutWayBack() : "";
@@ -146,13 +128,7 @@ final class MemberSteps {
 
   /** Reads what is kept of the live version, and keeps anew what is damaged. */
   void verify() {
-    wayBack.keepAll(held(), hash -> true);
-  }
-
-  /** The manifest of the version that is live here. */
-  private @Nullable Hash held() {
-    long live = tree.live();
-    return live == 0 ? null : manifestOf(live);
+    installer.verifyRollbackCopy();
   }
 
   /** A first version that was taken back: nobody has another one to go to. */
@@ -180,140 +156,30 @@ final class MemberSteps {
   private boolean isToDo(SetVersion wanted) {
     return wanted.state() == State.STAGED
         ? !prepared().is(wanted.number(), Progress.State.READY)
-        : wanted.number() != tree.live() || isToReload(wanted);
-  }
-
-  /** Until a version is proven members reload in turn; who comes later does so at once. */
-  private boolean isToReload(SetVersion current) {
-    return memory.reloaded() != current.number()
-        && (current.state() == State.PROVEN || turn == current.number());
+        : wanted.number() != tree.live() || reloadState.isDue(wanted);
   }
 
   private void bring(SetVersion wanted) throws IOException, RefusedException {
     if (wanted.number() != tree.live()) {
-      prepare(wanted);
+      installer.prepare(wanted);
       if (wanted.state() == State.STAGED) {
         return;
       }
-      switchOrSay(wanted);
+      installer.switchOrRefuse(wanted);
     }
-    if (isToReload(wanted)) {
-      reload(wanted);
+    if (reloadState.isDue(wanted)) {
+      reloader.reload(wanted);
     }
-  }
-
-  private void prepare(SetVersion version) throws IOException, RefusedException {
-    preparation.prepare(
-        version, next -> wayBack.keepAll(held(), hash -> !next.contents().contains(hash)));
-  }
-
-  /**
-   * A member that has agreed, and cannot do it, takes the version back from all: to the leader that
-   * is a reload that has failed.
-   */
-  private void switchOrSay(SetVersion next) throws IOException {
-    try {
-      boolean replaces = proposals.broughtIn(shared.table().of(name), next);
-      switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
-      failures = 0;
-    } catch (InterruptedIOException e) {
-      throw e;
-    } catch (IOException e) {
-      preparation.reset(); // what was staged may be damaged
-      if (++failures >= MOST_FAILURES) {
-        String why = "the new files cannot be moved into place: " + Shared.reason(e);
-        reloaded = Progress.refused(next.number(), why);
-        failures = 0;
-      }
-      throw e;
-    }
-  }
-
-  private void switchTo(SetVersion next, Cause cause) throws IOException {
-    versionSwitch.switchTo(next, cause);
-    preparation.reset();
-    reloaded = Progress.ready(memory.reloaded());
   }
 
   /** Has a thread give up what it waits for, but no switch. By any thread. */
   void interrupt(Thread thread) {
-    versionSwitch.interrupt(thread);
+    installer.interrupt(thread);
   }
 
   /** The manifest of a version that is live here, or was; null if nobody remembers it. */
   @Nullable Hash manifestOf(long version) {
-    return versionSwitch.manifestOf(version);
-  }
-
-  private void reload(SetVersion current) throws IOException, RefusedException {
-    long number = current.number();
-    boolean retry = reloaded.is(number, Progress.State.REFUSED);
-    reloaded = Progress.working(number, 0, "");
-    tell.run();
-    // Nobody knows what a service has read whose reload failed, or was cut off.
-    memory.reloaded(0);
-    try {
-      reloadWithEdits(current, retry);
-    } catch (RefusedException e) {
-      reloaded = Progress.refused(number, Shared.reason(e));
-      throw e;
-    }
-    memory.reloaded(number);
-    reloaded = Progress.ready(number);
-  }
-
-  /**
-   * Reloads the service. Local edits must not keep it from reading a good version, so they are
-   * displaced if they fail the check, or if a proven version fails to reload with them.
-   *
-   * @param retry whether this reload failed before. Edits made since then may be the repair
-   */
-  private void reloadWithEdits(SetVersion current, boolean retry)
-      throws IOException, RefusedException {
-    try {
-      tree.reload();
-    } catch (EditsRefusedException e) {
-      if (blocked != current.number()) {
-        blocked = current.number();
-        blockedNanos = System.nanoTime();
-      }
-      // A writer may still complete the edits. Give up well before the leader does.
-      long patience = shared.tuning().reloadMost().toNanos() / 4;
-      if ((e.isBusy() || !tree.isSettled()) && System.nanoTime() - blockedNanos < patience) {
-        throw e;
-      }
-      reloadWithoutEdits(current, Cause.CHECK_FAILED, e);
-    } catch (RefusedException e) {
-      if (retry
-          || current.state() != State.PROVEN
-          || Thread.currentThread().isInterrupted()
-          || contents.load(current.manifest()).digest().equals(digestOrNull())) {
-        throw e;
-      }
-      reloadWithoutEdits(current, Cause.RELOAD_FAILED, e);
-    }
-    blocked = 0;
-  }
-
-  private @Nullable Hash digestOrNull() throws IOException {
-    try {
-      return ManifestCodec.digest(tree.read());
-    } catch (RefusedException e) {
-      return null; // The directory holds something that no version has.
-    }
-  }
-
-  private void reloadWithoutEdits(SetVersion current, Cause cause, Exception why)
-      throws IOException, RefusedException {
-    log.warn(
-        "File set {}: the service failed to reload version {} together with the local edits, so the"
-            + " edits are moved to conflict copies: {}",
-        name,
-        current.number(),
-        Shared.reason(why));
-    prepare(current);
-    switchTo(current, cause);
-    tree.reload();
+    return installer.manifestOf(version);
   }
 
   /**
@@ -327,11 +193,11 @@ final class MemberSteps {
     Collections.reverse(all);
     for (SetVersion each : all) {
       if (each.state() == State.PROVEN && contents.isWhole(each.manifest())) {
-        preparation.discardUnless(0);
-        prepare(each);
+        installer.discardStagedUnless(0);
+        installer.prepare(each);
         proposals.withdraw();
-        switchTo(each, Cause.LAST_KNOWN);
-        reload(each);
+        installer.switchTo(each, Cause.LAST_KNOWN);
+        reloader.reload(each);
         return each;
       }
     }

@@ -1,0 +1,132 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.EditsRefusedException;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.SetVersion;
+import io.ssyncd.files.SetVersion.State;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the service load the live version of a file set, and moves local edits to conflict copies
+ * if they prevent that. Runs on the file set's thread.
+ */
+final class ServiceReloader {
+  private static final Logger log = LoggerFactory.getLogger(ServiceReloader.class);
+
+  private final String name;
+  private final LocalTree tree;
+  private final SetMemory memory;
+  private final Shared shared;
+  private final Contents contents;
+  private final VersionInstaller installer;
+  private final ReloadState reloadState;
+  private final Runnable publishState;
+
+  /** The version whose reload is blocked by local edits, or 0 if there is none. */
+  private long blockedVersion;
+
+  private long blockedSinceNanos;
+
+  /**
+   * Creates a reloader.
+   *
+   * @param publishState publishes this member's state before the reload, which may take long
+   */
+  ServiceReloader(
+      LocalTree tree,
+      SetMemory memory,
+      Shared shared,
+      VersionInstaller installer,
+      ReloadState reloadState,
+      Runnable publishState) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.memory = memory;
+    this.shared = shared;
+    this.contents = shared.contents();
+    this.installer = installer;
+    this.reloadState = reloadState;
+    this.publishState = publishState;
+  }
+
+  /** Reloads the service and records the outcome. The version must already be live. */
+  void reload(SetVersion current) throws IOException, RefusedException {
+    long number = current.number();
+    boolean retry = reloadState.progress().is(number, Progress.State.REFUSED);
+    reloadState.report(Progress.working(number, 0, ""));
+    publishState.run();
+    // If the reload fails or is interrupted, the version that the service has loaded is unknown.
+    memory.reloaded(0);
+    try {
+      reloadWithEdits(current, retry);
+    } catch (RefusedException e) {
+      reloadState.report(Progress.refused(number, Shared.reason(e)));
+      throw e;
+    }
+    memory.reloaded(number);
+    reloadState.report(Progress.ready(number));
+  }
+
+  /**
+   * Reloads the service. Local edits must not keep it from reading a good version, so they are
+   * moved to conflict copies if they fail the check, or if a proven version fails to reload with
+   * them.
+   *
+   * @param retry whether this reload failed before. Edits made since then may be the repair
+   */
+  private void reloadWithEdits(SetVersion current, boolean retry)
+      throws IOException, RefusedException {
+    try {
+      tree.reload();
+    } catch (EditsRefusedException e) {
+      if (blockedVersion != current.number()) {
+        blockedVersion = current.number();
+        blockedSinceNanos = System.nanoTime();
+      }
+      // A writer may still complete the edits. Give up well before the leader does.
+      long timeoutNanos = shared.tuning().reloadMost().toNanos() / 4;
+      if ((e.isBusy() || !tree.isSettled())
+          && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
+        throw e;
+      }
+      reloadWithoutEdits(current, Cause.CHECK_FAILED, e);
+    } catch (RefusedException e) {
+      if (retry
+          || current.state() != State.PROVEN
+          || Thread.currentThread().isInterrupted()
+          || contents.load(current.manifest()).digest().equals(digestOrNull())) {
+        throw e;
+      }
+      reloadWithoutEdits(current, Cause.RELOAD_FAILED, e);
+    }
+    blockedVersion = 0;
+  }
+
+  private @Nullable Hash digestOrNull() throws IOException {
+    try {
+      return ManifestCodec.digest(tree.read());
+    } catch (RefusedException e) {
+      return null; // The directory holds something that no version has.
+    }
+  }
+
+  private void reloadWithoutEdits(SetVersion current, Cause cause, Exception failure)
+      throws IOException, RefusedException {
+    log.warn(
+        "File set {}: the service failed to reload version {} together with the local edits, so the"
+            + " edits are moved to conflict copies: {}",
+        name,
+        current.number(),
+        Shared.reason(failure));
+    installer.prepare(current);
+    installer.switchTo(current, cause);
+    tree.reload();
+  }
+}

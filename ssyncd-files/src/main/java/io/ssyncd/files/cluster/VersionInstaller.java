@@ -1,0 +1,128 @@
+package io.ssyncd.files.cluster;
+
+import io.ssyncd.files.Displaced.Cause;
+import io.ssyncd.files.Hash;
+import io.ssyncd.files.LocalTree;
+import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.SetVersion;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts the files of a version in place on this member. It runs {@link Preparation} and {@link
+ * VersionSwitch}, and keeps the copy of the outgoing version that a rollback needs. Runs on the
+ * file set's thread, unless a method says otherwise.
+ */
+final class VersionInstaller {
+  /**
+   * After this many consecutive failures to switch, the version is refused. A single failure may
+   * only mean that a user is editing the files.
+   */
+  private static final int MAX_SWITCH_FAILURES = 3;
+
+  private final String name;
+  private final LocalTree tree;
+  private final Shared shared;
+  private final Proposals proposals;
+  private final ReloadState reloadState;
+  private final WayBack rollbackCopy;
+  private final Preparation preparation;
+  private final VersionSwitch versionSwitch;
+
+  private int switchFailures;
+
+  /**
+   * Creates an installer with no version staged.
+   *
+   * @param publishState publishes this member's state before an operation that may take long
+   */
+  VersionInstaller(
+      LocalTree tree,
+      SetMemory memory,
+      Shared shared,
+      Proposals proposals,
+      OwnVersions ownVersions,
+      ReloadState reloadState,
+      Runnable publishState) {
+    this.name = tree.set().name();
+    this.tree = tree;
+    this.shared = shared;
+    this.proposals = proposals;
+    this.reloadState = reloadState;
+    this.rollbackCopy = new WayBack(tree, shared.contents(), shared.tuning().retryRefused());
+    this.preparation = new Preparation(tree, shared, proposals, publishState, reloadState::report);
+    this.versionSwitch = new VersionSwitch(tree, memory, shared, proposals, ownVersions);
+  }
+
+  /** Returns the progress of the newest version that this member had to stage and check. */
+  Progress preparationProgress() {
+    return preparation.progress();
+  }
+
+  /** Fetches, stages and checks a version without changing the live files. */
+  void prepare(SetVersion version) throws IOException, RefusedException {
+    preparation.prepare(
+        version,
+        next -> rollbackCopy.keepAll(liveManifest(), hash -> !next.contents().contains(hash)));
+  }
+
+  /** Discards the staged version unless it has the given number. 0 discards any version. */
+  void discardStagedUnless(long version) throws IOException {
+    preparation.discardUnless(version);
+  }
+
+  /**
+   * Switches to a version that this member has accepted. Repeated failures are reported to the
+   * leader as a failed reload, so that it rolls the version back on all members.
+   */
+  void switchOrRefuse(SetVersion next) throws IOException {
+    try {
+      boolean replaces = proposals.broughtIn(shared.table().of(name), next);
+      switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
+      switchFailures = 0;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      preparation.reset(); // The staged files may be damaged.
+      if (++switchFailures >= MAX_SWITCH_FAILURES) {
+        String why = "the new files cannot be moved into place: " + Shared.reason(e);
+        reloadState.report(Progress.refused(next.number(), why));
+        switchFailures = 0;
+      }
+      throw e;
+    }
+  }
+
+  /** Switches to a prepared version. The cause is recorded with any conflict copies. */
+  void switchTo(SetVersion next, Cause cause) throws IOException {
+    versionSwitch.switchTo(next, cause);
+    preparation.reset();
+    reloadState.reset();
+  }
+
+  /** Rebuilds the rollback copy if the live version's manifest is missing. The check is cheap. */
+  void ensureLiveManifest() {
+    rollbackCopy.keepManifest(liveManifest());
+  }
+
+  /** Reads the complete rollback copy of the live version and rebuilds any damaged part. */
+  void verifyRollbackCopy() {
+    rollbackCopy.keepAll(liveManifest(), hash -> true);
+  }
+
+  /** Interrupts a thread once no switch is in progress. Any thread may call it. */
+  void interrupt(Thread thread) {
+    versionSwitch.interrupt(thread);
+  }
+
+  /** Returns the manifest of a version that is or was live here, or null if it is unknown. */
+  @Nullable Hash manifestOf(long version) {
+    return versionSwitch.manifestOf(version);
+  }
+
+  private @Nullable Hash liveManifest() {
+    long live = tree.live();
+    return live == 0 ? null : manifestOf(live);
+  }
+}
