@@ -1,5 +1,7 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -7,8 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /** What this host says of itself: by files of the kernel, and by programs that only look. */
 final class HostFacts {
@@ -96,25 +96,16 @@ final class HostFacts {
    * @throws IOException if it cannot be started, or does not end in time
    */
   static String said(List<String> command) throws IOException {
-    Process process =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectInput(Path.of("/dev/null").toFile())
-            .start();
-    CompletableFuture<Void> late =
-        CompletableFuture.runAsync(
-            process::destroyForcibly,
-            CompletableFuture.delayedExecutor(PATIENCE.toMillis(), TimeUnit.MILLISECONDS));
-    try (InputStream in = process.getInputStream()) {
+    try (ChildProcess child =
+            new ProcessLauncher(command).mergeErrorsIntoOutput().withoutInput().start();
+        InputStream in = child.process().getInputStream()) {
+      child.killAfter(PATIENCE);
       String text = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);
-      if (late.isDone()) {
+      if (child.timedOut()) {
         throw new IOException(
             command.get(0) + " did not exit within " + PATIENCE.toSeconds() + " s");
       }
       return text;
-    } finally {
-      boolean unused = late.cancel(false);
-      process.destroyForcibly();
     }
   }
 

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -121,10 +122,7 @@ final class Screen implements AutoCloseable {
     List<String> command = new java.util.ArrayList<>(List.of("stty"));
     command.addAll(List.of(arguments));
     Process process =
-        new ProcessBuilder(command)
-            .redirectInput(ProcessBuilder.Redirect.INHERIT)
-            .redirectErrorStream(true)
-            .start();
+        new ProcessLauncher(command).inheritInput().mergeErrorsIntoOutput().start().process();
     String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
     if (process.waitFor() != 0) {
       throw new IOException("stty: " + said.strip());

@@ -1,10 +1,13 @@
 package io.ssyncd.daemon;
 
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -68,12 +71,11 @@ public final class ProcessName {
       }
       Files.createSymbolicLink(link, Path.of("/bin/cat"));
       // It reads from this process, which writes nothing.
-      ProcessBuilder builder = new ProcessBuilder(link.toString());
-      builder.environment().clear();
-      return builder
-          .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-          .redirectError(ProcessBuilder.Redirect.DISCARD)
-          .start();
+      return new ProcessLauncher(List.of(link.toString()))
+          .editEnvironment(Map::clear)
+          .discardOutput()
+          .start()
+          .process();
     } catch (IOException e) {
       log.warn(
           "If keepalived uses vrrp_track_process, reload keepalived, or it may not notice that"

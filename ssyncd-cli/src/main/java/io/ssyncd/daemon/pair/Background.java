@@ -3,6 +3,7 @@ package io.ssyncd.daemon.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.node.Strangers;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -151,19 +152,20 @@ public final class Background {
   private Process launch(Path said, String... args) throws IOException {
     List<String> command = new ArrayList<>(List.of("setsid", program().toString()));
     command.addAll(List.of(args));
-    ProcessBuilder builder = new ProcessBuilder(command);
-    builder.redirectInput(Path.of("/dev/null").toFile());
-    builder.redirectOutput(said.toFile());
-    builder.redirectErrorStream(true);
-    builder.environment().put(STARTED_BY, Long.toString(ProcessHandle.current().pid()));
-    builder.environment().put("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString());
-    builder
-        .environment()
-        .merge(
-            "SSYNCD_JAVA_OPTS",
-            "-Dlogback.configurationFile=logback-daemon.xml",
-            (theirs, ours) -> ours + " " + theirs);
-    return builder.start();
+    return new ProcessLauncher(command)
+        .withoutInput()
+        .outputTo(said)
+        .mergeErrorsIntoOutput()
+        .variable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
+        .variable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())
+        .editEnvironment(
+            environment ->
+                environment.merge(
+                    "SSYNCD_JAVA_OPTS",
+                    "-Dlogback.configurationFile=logback-daemon.xml",
+                    (theirs, ours) -> ours + " " + theirs))
+        .start()
+        .process();
   }
 
   /** The script that starts this program: beside the directory of our own jar. */

@@ -2,9 +2,9 @@ package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
-import io.ssyncd.source.program.Kin;
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.source.program.ProgramFile;
-import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -126,10 +126,7 @@ class Program {
 
   private List<String> runOnce(List<String> arguments) throws IOException {
     try (Run run = new Run(arguments)) {
-      var unused =
-          run.closed
-              .orTimeout(MOST_MINUTES, TimeUnit.MINUTES)
-              .exceptionallyAsync(late -> run.kin.kill(run.process));
+      run.child.killAfter(Duration.ofMinutes(MOST_MINUTES));
       run.process.getOutputStream().close();
       byte[] output = run.process.getInputStream().readNBytes(MOST_OUTPUT);
       if (output.length == MOST_OUTPUT) {
@@ -183,13 +180,11 @@ class Program {
     }
   }
 
-  Process start(List<String> arguments, Kin kin) throws IOException {
+  ChildProcess start(List<String> arguments) throws IOException {
     List<String> words = new ArrayList<>(command);
     words.set(0, trustedPath(command.get(0)));
     words.addAll(arguments);
-    ProcessBuilder builder = new ProcessBuilder(words).directory(new File("/"));
-    builder.environment().put("LC_ALL", "C");
-    return kin.mark(builder).start();
+    return new ProcessLauncher(words).inRootDirectory().inCLocale().trackDescendants().start();
   }
 
   /** Finds a program in the PATH, and refuses it if a hook with these permissions is refused. */
@@ -214,15 +209,15 @@ class Program {
 
   private final class Run implements AutoCloseable {
     private final List<String> arguments;
-    private final Kin kin = new Kin();
+    private final ChildProcess child;
     private final Process process;
-    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private final CompletableFuture<String> complaint = new CompletableFuture<>();
 
     Run(List<String> arguments) throws IOException {
       this.arguments = arguments;
       log.debug("{}", this);
-      this.process = start(arguments, kin);
+      this.child = start(arguments);
+      this.process = child.process();
       Thread thread = new Thread(this::listen, "data-stderr");
       thread.setDaemon(true);
       thread.start();
@@ -240,7 +235,7 @@ class Program {
 
     boolean endsWithin(Duration time) throws InterruptedIOException {
       try {
-        return process.waitFor(time.toMillis(), TimeUnit.MILLISECONDS);
+        return child.awaitExit(time);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw new InterruptedIOException(this + " was interrupted");
@@ -266,12 +261,12 @@ class Program {
 
     @Override
     public void close() throws IOException {
-      closed.complete(true);
+      child.release();
       if (!process.isAlive() && process.exitValue() == 0) {
         process.destroyForcibly(); // This only closes the pipes.
         return;
       }
-      boolean childrenEnded = kin.kill(process);
+      boolean childrenEnded = child.kill();
       if (!endsWithin(Duration.ofSeconds(10)) || !childrenEnded) {
         log.warn("{} was killed, but it or one of its children is still running.", this);
       }

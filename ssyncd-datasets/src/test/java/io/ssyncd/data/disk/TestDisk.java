@@ -7,7 +7,7 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.Offer;
 import io.ssyncd.data.Snapshot;
-import io.ssyncd.source.program.Kin;
+import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.testkit.DataHost;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -92,13 +92,13 @@ final class TestDisk {
     Program program =
         new Program(
             Stream.concat(host.before().stream(), Stream.of(isZfs() ? "zfs" : "btrfs")).toList()) {
-          private @Nullable Process last;
+          private @Nullable ChildProcess last;
 
           @Override
-          synchronized Process start(List<String> arguments, Kin kin) throws IOException {
+          synchronized ChildProcess start(List<String> arguments) throws IOException {
             boolean looking = LOOKING.matcher(String.join(" ", arguments)).matches();
-            if (dead && looking && last != null && last.isAlive()) {
-              return super.start(arguments, kin); // The driver dies when its receive has ended.
+            if (dead && looking && last != null && last.process().isAlive()) {
+              return super.start(arguments); // The driver dies when its receive has ended.
             }
             if (dead) {
               throw new Killed();
@@ -106,7 +106,7 @@ final class TestDisk {
             commands.add(arguments);
             beforeCommand.see(arguments);
             dead = mortal && !looking && survived.add(arguments);
-            last = super.start(arguments, kin);
+            last = super.start(arguments);
             return last;
           }
         };

@@ -1,12 +1,14 @@
 package io.ssyncd.log.tls;
 
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 
 /** The JDK's {@code keytool}, which every Java run-time of a distribution has, as a process. */
 final class Keytool {
@@ -54,25 +56,24 @@ final class Keytool {
 
   private void run(List<String> command) throws IOException {
     Path said = Files.createTempFile(store.getParent(), "keytool", ".out");
-    ProcessBuilder builder =
-        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(said.toFile());
-    builder.environment().put(VARIABLE, password);
-    builder.environment().remove("JDK_JAVA_OPTIONS");
-    Process process = builder.start();
-    process.getOutputStream().close();
-    try {
-      if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-        process.destroyForcibly();
+    try (ChildProcess child =
+        new ProcessLauncher(command)
+            .mergeErrorsIntoOutput()
+            .outputTo(said)
+            .variable(VARIABLE, password)
+            .editEnvironment(environment -> environment.remove("JDK_JAVA_OPTIONS"))
+            .start()) {
+      child.process().getOutputStream().close();
+      if (!child.awaitExit(Duration.ofSeconds(PATIENCE_SECONDS))) {
         throw new IOException("keytool did not finish within " + PATIENCE_SECONDS + " s.");
       }
+      if (child.process().exitValue() != 0) {
+        throw new IOException(
+            "keytool failed: " + Files.readString(said, StandardCharsets.UTF_8).strip());
+      }
     } catch (InterruptedException e) {
-      process.destroyForcibly();
       Thread.currentThread().interrupt();
       throw new IOException("The command was interrupted while keytool was running.", e);
-    }
-    if (process.exitValue() != 0) {
-      throw new IOException(
-          "keytool failed: " + Files.readString(said, StandardCharsets.UTF_8).strip());
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.source.nft;
 
-import io.ssyncd.source.program.Kin;
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -11,9 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Runs the nft program, each time anew. One that everybody on this host can change is not run, see
@@ -75,39 +73,21 @@ final class NftProgram {
     List<String> line = new ArrayList<>(enter);
     line.add(program.toString());
     line.addAll(words);
-    ProcessBuilder builder = new ProcessBuilder(line);
-    // Its complaints are understood.
-    builder.environment().put("LC_ALL", "C");
-    Kin kin = new Kin();
-    Process process = kin.mark(builder).start();
-    AtomicBoolean late = new AtomicBoolean();
-    CompletableFuture<Void> limit =
-        CompletableFuture.runAsync(
-            () -> {
-              late.set(true);
-              boolean unused = kin.kill(process);
-            },
-            CompletableFuture.delayedExecutor(PATIENCE.toMillis(), TimeUnit.MILLISECONDS));
-    boolean ended = false;
-    try {
-      List<String> complaints = converse(process, input, output);
-      int exit = process.waitFor();
-      ended = !late.get();
-      if (!ended) {
+    try (ChildProcess child = new ProcessLauncher(line).inCLocale().trackDescendants().start()) {
+      child.killAfter(PATIENCE);
+      List<String> complaints = converse(child.process(), input, output);
+      int exit = child.process().waitFor();
+      if (child.timedOut()) {
         throw new IOException(
             program + " did not exit within " + PATIENCE.toSeconds() + " s and was killed");
       }
+      child.release();
       return exit == 0 || !complaints.isEmpty()
           ? complaints
           : List.of("nft exited with code " + exit);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException("interrupted while waiting for " + program + " to exit");
-    } finally {
-      limit.cancel(false);
-      if (!ended) {
-        boolean unused = kin.kill(process);
-      }
     }
   }
 

@@ -1,7 +1,8 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.source.program.Kin;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -95,7 +96,6 @@ public final class Poundctl {
     if (objection != null) {
       throw new IOException("cannot run poundctl: " + objection);
     }
-    Kin kin = new Kin();
     List<String> line =
         new ArrayList<>(
             List.of(
@@ -105,20 +105,11 @@ public final class Poundctl {
                 "-c",
                 tool.socket().toString()));
     line.addAll(command);
-    Process process =
-        kin.mark(new ProcessBuilder(line))
-            .redirectInput(ProcessBuilder.Redirect.from(new java.io.File("/dev/null")))
-            .start();
-    boolean read = false;
-    try {
-      T result = read(process, output);
-      read = true;
+    // A failure also kills descendants, because one that holds the pipe open blocks the reader.
+    try (ChildProcess child = new ProcessLauncher(line).withoutInput().trackDescendants().start()) {
+      T result = read(child.process(), output);
+      child.release();
       return result;
-    } finally {
-      if (!read) {
-        // Also whoever else holds its output open: the thread that reads it would wait for good.
-        boolean unused = kin.kill(process);
-      }
     }
   }
 

@@ -1,12 +1,12 @@
 package io.ssyncd.source.program;
 
-import java.io.File;
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,7 +25,6 @@ public final class ProgramRun {
   private final List<String> command;
   private final Map<String, String> variables;
   private final Duration timeout;
-  private final Kin kin = new Kin();
   private final ProgramOutput output = new ProgramOutput();
 
   /** How a run ended. */
@@ -71,43 +70,46 @@ public final class ProgramRun {
     if (objection != null) {
       return end(Result.NOT_STARTED, objection);
     }
-    Process process;
+    ChildProcess child;
     try {
-      process = builder().start();
+      child = launch();
     } catch (IOException e) {
       return end(Result.NOT_STARTED, String.valueOf(e.getMessage()));
     }
-    try (InputStream from = process.getInputStream()) {
-      return follow(process, from);
+    try (InputStream from = child.process().getInputStream()) {
+      return follow(child, from);
     } catch (IOException e) {
-      kill(process);
+      kill(child);
       return end(Result.FAILED, "cannot read the program's output: " + e);
     } catch (InterruptedException e) {
-      kill(process);
+      kill(child);
       throw e;
     }
   }
 
-  private ProcessBuilder builder() {
-    ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .directory(new File("/"))
-            .redirectErrorStream(true)
-            .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")));
-    Map<String, String> environment = builder.environment();
-    environment.keySet().removeIf(name -> name.startsWith(PREFIX));
-    variables.forEach((name, value) -> environment.put(PREFIX + name, value));
-    return kin.mark(builder);
+  private ChildProcess launch() throws IOException {
+    return new ProcessLauncher(command)
+        .inRootDirectory()
+        .mergeErrorsIntoOutput()
+        .withoutInput()
+        .editEnvironment(
+            environment -> {
+              environment.keySet().removeIf(name -> name.startsWith(PREFIX));
+              variables.forEach((name, value) -> environment.put(PREFIX + name, value));
+            })
+        .trackDescendants()
+        .start();
   }
 
-  private End follow(Process process, InputStream from) throws IOException, InterruptedException {
+  private End follow(ChildProcess child, InputStream from)
+      throws IOException, InterruptedException {
     long until = System.nanoTime() + timeout.toNanos();
     boolean prints = false;
-    while (!process.waitFor(prints ? 1 : POLL_MS, TimeUnit.MILLISECONDS)) {
+    while (!child.awaitExit(Duration.ofMillis(prints ? 1 : POLL_MS))) {
       // A pipe holds 64 KiB: one that prints much would spend its time waiting for us.
       prints = output.take(from);
       if (System.nanoTime() - until >= 0) {
-        kill(process);
+        kill(child);
         return end(
             Result.TIMEOUT,
             "the program timed out after "
@@ -116,7 +118,7 @@ public final class ProgramRun {
       }
     }
     boolean unused = output.take(from);
-    int exit = process.exitValue();
+    int exit = child.process().exitValue();
     return exit == 0 ? end(Result.OK, "") : end(Result.FAILED, exitText(exit));
   }
 
@@ -131,8 +133,8 @@ public final class ProgramRun {
     return new End(result, text, output.lines());
   }
 
-  private void kill(Process process) {
-    if (!kin.kill(process)) {
+  private void kill(ChildProcess child) {
+    if (!child.kill()) {
       log.warn(
           "{} was killed, but some of its child processes may still be running.", command.get(0));
     }

@@ -2,6 +2,8 @@ package io.ssyncd.source.recent;
 
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.program.Kin;
@@ -256,34 +258,39 @@ final class ConntrackEvents {
   }
 
   /** One start of the tool, and whatever that starts. */
-  private record Tool(Process process, Kin kin) {
+  private record Tool(ChildProcess child) {
     static Tool start(Path program) throws IOException {
-      Kin kin = new Kin();
-      ProcessBuilder builder =
-          new ProcessBuilder(List.of(program.toString(), "-E", "-e", "NEW"))
-              .redirectErrorStream(true);
-      Tool started = new Tool(kin.mark(builder).start(), kin);
+      Tool started =
+          new Tool(
+              new ProcessLauncher(List.of(program.toString(), "-E", "-e", "NEW"))
+                  .mergeErrorsIntoOutput()
+                  .trackDescendants()
+                  .start());
       // A child of a wrapper keeps the pipe open, silently, and the reader waiting.
       CompletableFuture<Void> unused =
-          started.process.onExit().thenAcceptAsync(ended -> started.tidyUp());
-      started.process.getOutputStream().close();
+          started.process().onExit().thenAcceptAsync(ended -> started.tidyUp());
+      started.process().getOutputStream().close();
       return started;
     }
 
+    Process process() {
+      return child.process();
+    }
+
     void end() throws InterruptedException {
-      process.destroy();
-      if (!process.waitFor(TO_END_MS, TimeUnit.MILLISECONDS)) {
+      process().destroy();
+      if (!process().waitFor(TO_END_MS, TimeUnit.MILLISECONDS)) {
         kill();
       }
     }
 
     void kill() {
-      say(kin.kill(process));
+      say(child.kill());
     }
 
     /** Its last words may not have been read yet. */
     void tidyUp() {
-      say(kin.killRest());
+      say(child.killOrphans());
     }
 
     private static void say(boolean allGone) {

@@ -42,6 +42,7 @@ final class DependencyRules {
   private static final String SINKS = "io.ssyncd.sink..";
   private static final String FILES = "io.ssyncd.files..";
   private static final String DATA = "io.ssyncd.data..";
+  private static final String PROCESS = "io.ssyncd.log.process";
   private static final String PROGRAM = "io.ssyncd.source.program..";
   private static final String STAND_IN = "io.ssyncd.pound.standin..";
   private static final String[] PROGRAMS = {
@@ -160,7 +161,7 @@ final class DependencyRules {
           .resideInAPackage("io.ssyncd.files.cluster..")
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage("io.ssyncd.files.tree..", PROGRAM);
+          .resideInAnyPackage("io.ssyncd.files.tree..", PROCESS, PROGRAM);
 
   @ArchTest
   static final ArchRule filesOnDiskKnowNoCluster =
@@ -184,7 +185,7 @@ final class DependencyRules {
 
   @ArchTest
   static final ArchRule datasetsOnDiskKnowNoCluster =
-      ours("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROGRAM);
+      ours("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
 
   @ArchTest
   static final ArchRule streamsKnowOnlyCertificates =

@@ -1,0 +1,95 @@
+package io.ssyncd.log.process;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A program that {@link ProcessLauncher} started. Closing it kills the program unless {@link
+ * #release} was called, so a try-with-resources block leaves nothing running when it fails.
+ * Thread-safe.
+ */
+public final class ChildProcess implements AutoCloseable {
+  private final Process process;
+
+  /** Null unless {@link ProcessLauncher#trackDescendants} was requested. */
+  private final @Nullable ProcessTracker tracker;
+
+  /** Completes normally on release, and exceptionally when the timeout expires first. */
+  private final CompletableFuture<Boolean> watchdog = new CompletableFuture<>();
+
+  private volatile boolean released;
+
+  ChildProcess(Process process, @Nullable ProcessTracker tracker) {
+    this.process = process;
+    this.tracker = tracker;
+  }
+
+  /** Gives access to the program's streams and exit status. */
+  public Process process() {
+    return process;
+  }
+
+  /** Returns whether the program exited within the timeout. It is not killed otherwise. */
+  public boolean awaitExit(Duration timeout) throws InterruptedException {
+    return process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  /**
+   * Kills the program after the timeout, unless it is released or closed first. This unblocks a
+   * caller that is reading or writing one of the program's pipes.
+   */
+  public void killAfter(Duration timeout) {
+    var unused =
+        watchdog
+            .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
+            .exceptionally(
+                expired -> {
+                  // A kill can take a second, which must not delay the JDK's shared timer thread.
+                  var unusedKill = CompletableFuture.supplyAsync(this::kill);
+                  return false;
+                });
+  }
+
+  /** Whether the timeout of {@link #killAfter} has expired. It turns true before the kill. */
+  public boolean timedOut() {
+    return watchdog.isCompletedExceptionally();
+  }
+
+  /**
+   * Sends SIGKILL to the program and its tracked descendants, and closes the program's pipes.
+   *
+   * @return false if a tracked process may still be running
+   */
+  public boolean kill() {
+    if (tracker != null) {
+      return tracker.kill(process);
+    }
+    process.destroyForcibly();
+    return true;
+  }
+
+  /**
+   * Kills the tracked descendants of a program that has exited. Its output remains readable.
+   *
+   * @return false if a tracked process may still be running
+   */
+  public boolean killOrphans() {
+    return tracker == null || tracker.killOrphans();
+  }
+
+  /** Cancels the timeout, and keeps {@link #close} from killing anything. */
+  public void release() {
+    released = true;
+    watchdog.complete(true);
+  }
+
+  @Override
+  public void close() {
+    if (!released) {
+      release();
+      boolean unused = kill();
+    }
+  }
+}

@@ -1,0 +1,98 @@
+package io.ssyncd.log.process;
+
+import java.io.File;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * Configures and starts a program, without a shell. By default the program inherits the environment
+ * and the working directory, and its three standard streams are pipes. Not thread-safe.
+ *
+ * <p>This class does not check who can modify the program file. Callers that run a configured
+ * program check that first, with {@code ProgramFile}.
+ */
+public final class ProcessLauncher {
+  private final ProcessBuilder builder;
+  private boolean trackDescendants;
+
+  /** The first element of the command is the program, and the others are its arguments. */
+  public ProcessLauncher(List<String> command) {
+    this.builder = new ProcessBuilder(command);
+  }
+
+  /** Runs the program in {@code /}, so that it does not keep another file system busy. */
+  public ProcessLauncher inRootDirectory() {
+    builder.directory(new File("/"));
+    return this;
+  }
+
+  /** Sets one environment variable, replacing an inherited value. */
+  public ProcessLauncher variable(String name, String value) {
+    builder.environment().put(name, value);
+    return this;
+  }
+
+  /** Passes the program's environment to {@code editor} at once, for other modifications. */
+  public ProcessLauncher editEnvironment(Consumer<Map<String, String>> editor) {
+    editor.accept(builder.environment());
+    return this;
+  }
+
+  /** Turns translations off, for callers that parse the program's messages. */
+  public ProcessLauncher inCLocale() {
+    return variable("LC_ALL", "C");
+  }
+
+  /** Connects standard input to {@code /dev/null}. */
+  public ProcessLauncher withoutInput() {
+    builder.redirectInput(new File("/dev/null"));
+    return this;
+  }
+
+  /** Shares this process's standard input, for a program that needs the terminal. */
+  public ProcessLauncher inheritInput() {
+    builder.redirectInput(Redirect.INHERIT);
+    return this;
+  }
+
+  /** Sends standard error to the same place as standard output. */
+  public ProcessLauncher mergeErrorsIntoOutput() {
+    builder.redirectErrorStream(true);
+    return this;
+  }
+
+  /** Writes standard output to a file, which is truncated first. */
+  public ProcessLauncher outputTo(Path file) {
+    builder.redirectOutput(file.toFile());
+    return this;
+  }
+
+  /** Discards both standard output and standard error. */
+  public ProcessLauncher discardOutput() {
+    builder.redirectOutput(Redirect.DISCARD).redirectError(Redirect.DISCARD);
+    return this;
+  }
+
+  /**
+   * Makes {@link ChildProcess#kill} also kill every process that the program starts. This changes
+   * the environment as {@link ProcessTracker#mark} describes.
+   */
+  public ProcessLauncher trackDescendants() {
+    trackDescendants = true;
+    return this;
+  }
+
+  /** Starts the program. It runs until it exits, or until the result is killed or closed. */
+  public ChildProcess start() throws IOException {
+    if (!trackDescendants) {
+      return new ChildProcess(builder.start(), null);
+    }
+    ProcessTracker tracker = new ProcessTracker();
+    tracker.mark(builder.environment());
+    return new ChildProcess(builder.start(), tracker);
+  }
+}

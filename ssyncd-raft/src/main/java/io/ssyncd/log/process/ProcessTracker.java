@@ -1,0 +1,109 @@
+package io.ssyncd.log.process;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Finds and kills all processes of one run of a program, including orphans. They are recognised by
+ * an environment variable that children inherit. A process that clears its environment is found
+ * only while its parent is alive. Thread-safe.
+ */
+public final class ProcessTracker {
+  private static final String MARKER_VARIABLE = "SSYNCD_RUN";
+
+  /** How long to keep scanning for processes that the killed ones started. */
+  private static final long SCAN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  private static final long SCAN_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+
+  private final String runId = UUID.randomUUID().toString();
+  private final String marker = MARKER_VARIABLE + "=" + runId;
+
+  /**
+   * Adds the marker to the environment of a program that is about to start. Also removes the
+   * variables of sd_notify(3), because systemd accepts notifications from the daemon only and logs
+   * a warning for all others.
+   */
+  public void mark(Map<String, String> environment) {
+    environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
+    environment.put(MARKER_VARIABLE, runId);
+  }
+
+  /**
+   * Kills all processes of the run and closes the pipes to {@code root}, so its remaining output is
+   * lost.
+   *
+   * @param root the process that was started; it may have exited
+   * @return whether no process is left
+   */
+  public boolean kill(Process root) {
+    List<ProcessHandle> descendants = root.descendants().toList();
+    root.destroyForcibly();
+    descendants.forEach(ProcessHandle::destroyForcibly);
+    return killOrphans();
+  }
+
+  /**
+   * Kills the processes that an exited program left behind. Its output remains readable.
+   *
+   * @return whether no process is left
+   */
+  public boolean killOrphans() {
+    long startNanos = System.nanoTime();
+    while (scanAndKill()) {
+      if (System.nanoTime() - startNanos > SCAN_TIMEOUT_NANOS) {
+        return false;
+      }
+      LockSupport.parkNanos(SCAN_INTERVAL_NANOS);
+    }
+    return true;
+  }
+
+  /** Returns whether it found a marked process, or one whose environment is not readable yet. */
+  private boolean scanAndKill() {
+    boolean found = false;
+    for (ProcessHandle each : (Iterable<ProcessHandle>) ProcessHandle.allProcesses()::iterator) {
+      Path process = Path.of("/proc", Long.toString(each.pid()));
+      String environment = readOrEmpty(process.resolve("environ"));
+      if (environment.contains(marker)) {
+        each.destroyForcibly();
+        found = true;
+      } else if (environment.isEmpty()) {
+        found |= isInExecve(process);
+      }
+    }
+    return found;
+  }
+
+  /**
+   * Whether the process is in execve(2), or was a moment ago. Such a process has an executable, but
+   * no memory for its environment yet. Kernel threads and zombies have no executable.
+   */
+  private static boolean isInExecve(Path process) {
+    return Files.exists(process.resolve("exe"))
+        && (environmentEnd(process) == 0 || !readOrEmpty(process.resolve("environ")).isEmpty());
+  }
+
+  /** Reads field 51 of proc(5). Counting starts after field 2, because a name may have spaces. */
+  private static long environmentEnd(Path process) {
+    String stat = readOrEmpty(process.resolve("stat"));
+    String[] fromThird = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
+    return fromThird.length > 48 ? Long.parseUnsignedLong(fromThird[48]) : -1;
+  }
+
+  /** Returns an empty string if the process has exited or belongs to another user. */
+  private static String readOrEmpty(Path file) {
+    try {
+      return Files.readString(file, StandardCharsets.ISO_8859_1);
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}

@@ -1,0 +1,88 @@
+package io.ssyncd.log.process;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(60)
+class ChildProcessTest {
+  private static final int KILLED = 128 + 9;
+
+  private static ProcessLauncher shell(String script) {
+    return new ProcessLauncher(List.of("/bin/sh", "-c", script));
+  }
+
+  private static String output(ChildProcess child) throws IOException {
+    return new String(child.process().getInputStream().readAllBytes(), UTF_8);
+  }
+
+  @Test
+  void appliesDirectoryEnvironmentAndRedirections(@TempDir Path directory) throws Exception {
+    Path file = directory.resolve("output");
+    try (ChildProcess child =
+        shell("cat; pwd; echo $LC_ALL $A $B >&2")
+            .inRootDirectory()
+            .inCLocale()
+            .variable("A", "a")
+            .variable("B", "b")
+            .editEnvironment(environment -> environment.remove("B"))
+            .withoutInput()
+            .mergeErrorsIntoOutput()
+            .outputTo(file)
+            .start()) {
+      assertThat(child.process().waitFor()).isZero();
+    }
+    assertThat(Files.readAllLines(file)).containsExactly("/", "C a");
+  }
+
+  @Test
+  void removesSystemdVariablesOnlyFromTrackedPrograms() throws Exception {
+    ProcessLauncher launcher = shell("echo $WATCHDOG_USEC").variable("WATCHDOG_USEC", "1");
+    try (ChildProcess untracked = launcher.start();
+        ChildProcess tracked = launcher.trackDescendants().start()) {
+      assertThat(output(untracked)).isEqualTo("1\n");
+      assertThat(output(tracked)).isEqualTo("\n");
+    }
+  }
+
+  @Test
+  void killsTheProgramWhenTheTimeoutExpires() throws Exception {
+    try (ChildProcess child = shell("exec cat").start()) {
+      assertThat(child.awaitExit(Duration.ZERO)).isFalse();
+      assertThat(child.timedOut()).isFalse();
+      child.killAfter(Duration.ofMillis(1));
+      assertThat(child.process().waitFor()).isEqualTo(KILLED);
+      assertThat(child.timedOut()).isTrue();
+    }
+  }
+
+  @Test
+  void closeKillsOrphansOfATrackedProgram() throws Exception {
+    Path orphan;
+    try (ChildProcess child = shell("sleep 1000 >/dev/null & echo $!").trackDescendants().start()) {
+      orphan = Path.of("/proc", child.process().inputReader(UTF_8).readLine(), "exe");
+      assertThat(child.process().waitFor()).isZero();
+      assertThat(orphan).exists();
+    }
+    assertThat(Files.exists(orphan)).isFalse();
+  }
+
+  @Test
+  void closeLeavesAReleasedProgramRunning() throws Exception {
+    ChildProcess child = shell("exec cat").trackDescendants().start();
+    child.release();
+    child.killAfter(Duration.ZERO);
+    child.close();
+    child.process().getOutputStream().close();
+    assertThat(child.process().waitFor()).isZero();
+    assertThat(child.timedOut()).isFalse();
+  }
+}
