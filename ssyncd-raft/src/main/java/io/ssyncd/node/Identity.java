@@ -1,15 +1,12 @@
 package io.ssyncd.node;
 
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 
@@ -54,19 +51,12 @@ public record Identity(String cluster, String member) {
   }
 
   public void write(Path directory) throws IOException {
-    Path next = directory.resolve("identity.next");
-    OwnFiles.write(next, CLUSTER + cluster + "\n" + MEMBER + member + "\n");
-    try (FileChannel written = FileChannel.open(next, StandardOpenOption.WRITE)) {
-      written.force(true);
-    }
-    Files.move(
-        next,
+    String text = CLUSTER + cluster + "\n" + MEMBER + member + "\n";
+    AtomicFile.replace(
         directory.resolve("identity"),
-        StandardCopyOption.ATOMIC_MOVE,
-        StandardCopyOption.REPLACE_EXISTING);
-    try (FileChannel names = FileChannel.open(directory, StandardOpenOption.READ)) {
-      names.force(true);
-    }
+        directory.resolve("identity.next"),
+        text.getBytes(StandardCharsets.UTF_8),
+        AtomicFile.Sync.CONTENT_AND_DIRECTORY);
   }
 
   public String text() {

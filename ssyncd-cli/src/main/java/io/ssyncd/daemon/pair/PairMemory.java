@@ -9,14 +9,13 @@ import io.ssyncd.daemon.settings.HostPort;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
@@ -144,11 +143,8 @@ record PairMemory(
     Path next = file.resolveSibling("pair.next");
     try {
       OwnFiles.makeDirectory(directory);
-      OwnFiles.write(next, text.toString());
-      try (FileChannel written = FileChannel.open(next, StandardOpenOption.WRITE)) {
-        written.force(true);
-      }
-      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      AtomicFile.replace(
+          file, next, text.toString().getBytes(StandardCharsets.UTF_8), AtomicFile.Sync.CONTENT);
     } catch (IOException e) {
       throw new StartRefused(
           Exit.CONFIGURATION,

@@ -2,15 +2,13 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Hash;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.session.Bytes;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -168,12 +166,9 @@ final class SetMemory {
     }
     OwnFiles.makeDirectory(Objects.requireNonNull(file.getParent()));
     Path next = file.resolveSibling(file.getFileName() + ".new");
-    try (FileChannel channel = OwnFiles.create(next);
-        OutputStream out = Channels.newOutputStream(channel)) {
-      all.store(out, null);
-      channel.force(true);
-    }
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    all.store(bytes, null);
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
     lines = all;
   }
 }

@@ -1,18 +1,15 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.Displaced;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -96,11 +93,7 @@ final class DisplacedLog {
     }
     Path next = file.resolveSibling("displaced.new");
     steps.next("write displaced");
-    try (FileChannel to = OwnFiles.create(next)) {
-      Contents.write(to, ByteBuffer.wrap(bytes.toByteArray()));
-      to.force(true);
-    }
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
     NativeFiles.sync(file); // This also makes the copies' links durable.
     loaded = Stat.of(file);
     dirty = false;

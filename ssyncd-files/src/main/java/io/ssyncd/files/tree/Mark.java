@@ -2,17 +2,14 @@ package io.ssyncd.files.tree;
 
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -66,16 +63,16 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
       for (String each : abandoned) {
         out.writeUTF(each);
       }
+      out.write(ManifestCodec.encode(manifest));
     }
     Path next = file.resolveSibling(file.getFileName() + ".new");
     steps.next("write " + next.getFileName());
-    try (FileChannel to = OwnFiles.create(next)) {
-      Contents.write(to, ByteBuffer.wrap(bytes.toByteArray()));
-      Contents.write(to, ByteBuffer.wrap(ManifestCodec.encode(manifest)));
-      to.force(true);
-    }
-    steps.next("write " + file.getFileName());
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    AtomicFile.replace(
+        file,
+        next,
+        bytes.toByteArray(),
+        AtomicFile.Sync.CONTENT,
+        () -> steps.next("write " + file.getFileName()));
     NativeFiles.sync(file);
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.atomix.disk.Rejoin;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -9,7 +9,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -65,14 +64,10 @@ final class SmallFile {
   /** Replaces the content. */
   void write(byte[] content) {
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
-    try (FileChannel channel = OwnFiles.create(fresh)) {
-      ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
-      all.putInt(checksum(content)).put(content).flip();
-      while (all.hasRemaining()) {
-        int unused = channel.write(all);
-      }
-      channel.force(true);
-      Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
+    all.putInt(checksum(content)).put(content);
+    try {
+      AtomicFile.replace(file, fresh, all.array(), AtomicFile.Sync.CONTENT);
     } catch (IOException e) {
       throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
     }

@@ -2,6 +2,7 @@ package io.ssyncd.node.base;
 
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
@@ -17,7 +18,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
@@ -218,9 +218,12 @@ public final class DataDirectory implements AutoCloseable {
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");
     try {
-      OwnFiles.write(next, index + "\n");
-      Path unused = Files.setLastModifiedTime(next, FileTime.fromMillis(atMs));
-      unused = Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.replace(
+          file,
+          next,
+          (index + "\n").getBytes(StandardCharsets.UTF_8),
+          AtomicFile.Sync.NONE,
+          () -> Files.setLastModifiedTime(next, FileTime.fromMillis(atMs)));
     } catch (IOException e) {
       log.debug("Cannot write {}.", file, e);
     }

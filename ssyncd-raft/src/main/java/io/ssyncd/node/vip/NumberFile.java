@@ -1,22 +1,17 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.node.Strangers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Writes a number for keepalived by rename, so that a reader never sees a partial file. */
 final class NumberFile {
-  private static final FileAttribute<?> READABLE =
-      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r--r--"));
-
   private static final Logger log = LoggerFactory.getLogger(NumberFile.class);
 
   private NumberFile() {}
@@ -29,8 +24,7 @@ final class NumberFile {
     if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
       Files.deleteIfExists(next);
     }
-    Files.createFile(next, READABLE);
-    Files.writeString(next, value + "\n", StandardCharsets.US_ASCII);
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    AtomicFile.replaceWithMode(
+        file, next, (value + "\n").getBytes(StandardCharsets.US_ASCII), "rw-r--r--");
   }
 }

@@ -1,11 +1,11 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -74,11 +74,7 @@ final class KeptFarm {
         file.toAbsolutePath().getParent(),
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     Files.deleteIfExists(written);
-    Files.createFile(
-        written,
-        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-    Files.write(written, content);
-    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.replaceWithMode(file, written, content, "rw-------");
   }
 
   private Path file() {

@@ -1,13 +1,12 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -83,15 +82,8 @@ public final class SlotFile implements AutoCloseable {
   private static void create(Path file, byte[] first) throws IOException {
     Path next = file.resolveSibling(file.getFileName() + ".next");
     ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
-    bytes.put(encode(1, first)).rewind();
-    try (FileChannel channel = OwnFiles.create(next)) {
-      writeFully(channel, bytes, 0);
-      channel.force(true);
-    }
-    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
-    try (FileChannel directory = FileChannel.open(directoryOf(file), StandardOpenOption.READ)) {
-      directory.force(true);
-    }
+    bytes.put(encode(1, first));
+    AtomicFile.replace(file, next, bytes.array(), AtomicFile.Sync.CONTENT_AND_DIRECTORY);
   }
 
   private static Path directoryOf(Path file) {

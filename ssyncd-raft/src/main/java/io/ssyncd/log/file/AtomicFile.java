@@ -1,0 +1,85 @@
+package io.ssyncd.log.file;
+
+import io.ssyncd.log.OwnFiles;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Objects;
+
+/**
+ * Replaces a small file by writing a temporary file and renaming it, so that a reader sees either
+ * the old or the new content. The temporary file must be in the same directory, and it is left
+ * behind after a failure. Callers must not write the same file concurrently.
+ */
+public final class AtomicFile {
+  /** What is synced to disk, which decides what a power failure can leave. */
+  public enum Sync {
+    /** Nothing is synced. After a power failure the file may be old, empty or incomplete. */
+    NONE,
+    /** The content is synced before the rename. The file is complete, but may be the old one. */
+    CONTENT,
+    /** The directory is also synced after the rename, so the new content is durable on return. */
+    CONTENT_AND_DIRECTORY
+  }
+
+  /** Runs when the temporary file is complete. An exception leaves the old file in place. */
+  @FunctionalInterface
+  public interface BeforeRename {
+    void run() throws IOException;
+  }
+
+  private AtomicFile() {}
+
+  /**
+   * Replaces or creates {@code file}. A leftover temporary file is overwritten, and a new one gets
+   * mode 0600.
+   */
+  public static void replace(Path file, Path temporary, byte[] content, Sync sync)
+      throws IOException {
+    replace(file, temporary, content, sync, () -> {});
+  }
+
+  /** Like {@link #replace(Path, Path, byte[], Sync)}, with an extra step before the rename. */
+  public static void replace(
+      Path file, Path temporary, byte[] content, Sync sync, BeforeRename beforeRename)
+      throws IOException {
+    try (FileChannel channel = OwnFiles.create(temporary)) {
+      ByteBuffer buffer = ByteBuffer.wrap(content);
+      while (buffer.hasRemaining()) {
+        int unused = channel.write(buffer);
+      }
+      if (sync != Sync.NONE) {
+        channel.force(true);
+      }
+    }
+    beforeRename.run();
+    Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+    if (sync == Sync.CONTENT_AND_DIRECTORY) {
+      Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
+      try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+        channel.force(true);
+      }
+    }
+  }
+
+  /**
+   * Replaces or creates {@code file} through a temporary file that must not exist yet, so that no
+   * leftover file or link decides the mode or the destination. Nothing is synced. Unlike {@code
+   * replace}, this also succeeds on an interrupted thread.
+   *
+   * @param permissions such as {@code rw-r--r--}; the umask applies
+   */
+  public static void replaceWithMode(Path file, Path temporary, byte[] content, String permissions)
+      throws IOException {
+    Files.createFile(
+        temporary,
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
+    Files.write(temporary, content);
+    Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+  }
+}

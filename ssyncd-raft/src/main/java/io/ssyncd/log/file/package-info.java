@@ -1,0 +1,8 @@
+/**
+ * Replaces small files atomically; see {@link io.ssyncd.log.file.AtomicFile}. Not part of the
+ * public API.
+ */
+@NullMarked
+package io.ssyncd.log.file;
+
+import org.jspecify.annotations.NullMarked;
