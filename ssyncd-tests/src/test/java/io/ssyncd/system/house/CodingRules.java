@@ -10,6 +10,8 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.ssyncd.log.file.AtomicFile;
+import java.nio.file.StandardCopyOption;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -83,6 +85,53 @@ final class CodingRules {
                           .matches(
                               "(Http|Opaque)Key\\.key|SessionKey\\.order|EndpointFactory\\.identityOf"
                                   + "|SessionJson\\.(of|key|identity|name)")));
+
+  /** The test kit and the benchmarks are not part of the product. */
+  @ArchTest
+  static final ArchRule onlyProcessLauncherStartsPrograms =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(
+              "io.ssyncd.log.process", "io.ssyncd.testkit..", "io.ssyncd.bench..")
+          .should()
+          .accessTargetWhere(
+              describe(
+                  "starts a program",
+                  access ->
+                      (access.getTargetOwner().getName() + "." + access.getName())
+                          .matches(
+                              "java\\.lang\\.(ProcessBuilder\\.(<init>|start.*)|Runtime\\.exec)")));
+
+  /**
+   * Small files are replaced through {@link AtomicFile}. The other classes listed here rename
+   * directories, file system snapshots, an operator's files, or large files written as a stream.
+   */
+  @ArchTest
+  static void onlyAtomicFileReplacesSmallFiles(JavaClasses classes) {
+    Set<String> renaming = new TreeSet<>();
+    for (JavaClass type : classes) {
+      if (type.getFieldAccessesFromSelf().stream()
+          .anyMatch(
+              access ->
+                  access.getTargetOwner().isEquivalentTo(StandardCopyOption.class)
+                      && access.getName().equals("ATOMIC_MOVE"))) {
+        renaming.add(type.getSimpleName());
+      }
+    }
+    assertThat(renaming)
+        .as("classes that use ATOMIC_MOVE")
+        .containsExactlyInAnyOrder(
+            AtomicFile.class.getSimpleName(),
+            "Aside",
+            "BlobFiles",
+            "BtrfsAside",
+            "BtrfsDriver",
+            "RetiredSubvolume",
+            "SnapshotSaveCommand",
+            "StagedTree",
+            "SyncedSnapshot",
+            "ZfsAside");
+  }
 
   @ArchTest
   static void everyPackageSaysWhatItIsFor(JavaClasses classes) {
