@@ -5,14 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code clear}. */
 @Command(
@@ -33,8 +29,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 65 no such farm, table or map; 75 no quorum."
     })
-final class ClearCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class ClearCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -53,25 +48,26 @@ final class ClearCommand implements Callable<Integer> {
   private boolean yes;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.of(scope, kind);
     Nouns nouns = Nouns.of(kind);
     String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.all());
     String what = "the " + nouns.records() + " of " + where;
-    if (!Question.agreed(yes, "Delete " + what + " on all members?", tool.err())) {
-      tool.err().println("Cancelled. No records were deleted.");
+    if (!yes
+        && !context.confirm(
+            "Delete " + what + " on all members?", "Cancelled. No records were deleted.")) {
       return 0;
     }
-    ObjectNode request = Main.request("clear").put("kind", kind);
+    ObjectNode request = CliContext.newRequest("clear").put("kind", kind);
     name.ifPresent(n -> request.put("scope", n));
-    Answer answer = tool.ask(request);
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+    Answer answer = context.send(request);
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     } else {
-      tool.err().println("Cleared " + what + ".");
+      context.err().println("Cleared " + what + ".");
       for (Map.Entry<String, JsonNode> table : answer.result().path("emptied").properties()) {
-        tool.err()
+        context
+            .err()
             .println(
                 nouns.scope()
                     + " "

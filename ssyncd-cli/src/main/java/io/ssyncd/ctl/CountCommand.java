@@ -2,13 +2,9 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code count}. */
 @Command(
@@ -27,8 +23,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success, even if there are no records."
     })
-final class CountCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class CountCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -44,14 +39,14 @@ final class CountCommand implements Callable<Integer> {
   private List<String> scope = List.of();
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("count").put("kind", kind);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("count").put("kind", kind);
     Optional<String> name = ScopeArgument.of(scope, kind);
     name.ifPresent(one -> request.put("scope", one));
-    ItemPrinter plain = tool.json() ? new ItemPrinter.Json(tool) : OldPrinter.count(tool);
-    ItemPrinter printer = Nothing.said(tool, kind, name, plain);
-    Answer answer = tool.ask(request, printer::item);
+    ItemPrinter plain =
+        context.isJson() ? new ItemPrinter.Json(context) : OldPrinter.count(context);
+    ItemPrinter printer = Nothing.said(context, kind, name, plain);
+    Answer answer = context.send(request, printer::item);
     printer.end();
     return answer.exit();
   }

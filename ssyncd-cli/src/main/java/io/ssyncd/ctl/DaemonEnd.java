@@ -19,11 +19,11 @@ final class DaemonEnd {
    *
    * @param answer may name the process, and how much longer it can take
    */
-  static void await(Main tool, JsonNode answer) {
+  static void await(CliContext context, JsonNode answer) {
     long pid = answer.path("pid").asLong();
     long until =
         System.nanoTime() + MOST.plusSeconds(answer.path("delaySeconds").asLong()).toNanos();
-    try (Progress unused = tool.progress("waiting for the daemon to exit")) {
+    try (Progress unused = context.progress("waiting for the daemon to exit")) {
       while (pid > 0 && runs(pid) && System.nanoTime() - until < 0) {
         Thread.sleep(POLL.toMillis());
       }

@@ -1,10 +1,6 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code data}; alone it is {@code data status}. */
 @Command(
@@ -17,20 +13,16 @@ import picocli.CommandLine.ParentCommand;
       DataDropCommand.class
     },
     description = "Inspects and manages replicated ZFS or btrfs datasets.")
-final class DataCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class DataCommand extends BaseCommand {
 
   @Override
-  public Integer call() throws ControlException {
-    return status("");
+  protected int run(CliContext context) throws ControlException {
+    return status(context, "");
   }
 
   /** Prints how a set stands; without a name, all. */
-  int status(String set) throws ControlException {
-    return main().print(main().ask(Main.request("data-status").put("set", set)), DataText::status);
-  }
-
-  Main main() {
-    return Objects.requireNonNull(main);
+  static int status(CliContext context, String set) throws ControlException {
+    return context.print(
+        context.send(CliContext.newRequest("data-status").put("set", set)), DataText::status);
   }
 }

@@ -1,13 +1,9 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code data drop}. */
 @Command(
@@ -25,8 +21,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 65 no such preserved copy; 75 retry later."
     })
-final class DataDropCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable DataCommand parent;
+final class DataDropCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -41,13 +36,14 @@ final class DataDropCommand implements Callable<Integer> {
   private boolean yes;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    if (!Question.agreed(yes || dryRun, "Permanently destroy " + name + "?", tool.err())) {
-      tool.err().println("Cancelled. Nothing was destroyed.");
+  protected int run(CliContext context) throws ControlException {
+    if (!yes
+        && !dryRun
+        && !context.confirm(
+            "Permanently destroy " + name + "?", "Cancelled. Nothing was destroyed.")) {
       return 0;
     }
-    ObjectNode request = Main.request("data-drop").put("name", name).put("dryRun", dryRun);
-    return tool.print(tool.askForSteps(request, "dropping " + name), DataText::dropped);
+    ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
+    return context.print(context.sendWithProgress(request, "dropping " + name), DataText::dropped);
   }
 }

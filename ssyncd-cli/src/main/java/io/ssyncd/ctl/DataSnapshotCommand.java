@@ -1,12 +1,8 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code data snapshot}. */
 @Command(
@@ -20,18 +16,16 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 snapshot taken, or no changes; 65 refused; 75 retry later.",
       "The error message gives the reason."
     })
-final class DataSnapshotCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable DataCommand parent;
+final class DataSnapshotCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the dataset.")
   private String set = "";
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("data-snapshot").put("set", set);
-    return tool.print(
-        tool.askForSteps(request, "taking a snapshot of " + set),
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("data-snapshot").put("set", set);
+    return context.print(
+        context.sendWithProgress(request, "taking a snapshot of " + set),
         end -> DataText.reached(end, "the newest snapshot of the dataset is"));
   }
 }

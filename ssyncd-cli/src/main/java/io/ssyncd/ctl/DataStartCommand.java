@@ -1,13 +1,9 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code data start}. */
 @Command(
@@ -26,8 +22,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 started; 65 refused; 75 retry later. The error message",
       "gives the reason."
     })
-final class DataStartCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable DataCommand parent;
+final class DataStartCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the dataset.")
   private String set = "";
@@ -40,11 +35,10 @@ final class DataStartCommand implements Callable<Integer> {
   private boolean force;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("data-start").put("set", set).put("force", force);
-    return tool.print(
-        tool.askForSteps(request, "starting " + set),
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("data-start").put("set", set).put("force", force);
+    return context.print(
+        context.sendWithProgress(request, "starting " + set),
         end ->
             DataText.reached(
                 end,

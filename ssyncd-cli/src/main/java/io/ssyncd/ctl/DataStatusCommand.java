@@ -1,11 +1,7 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code data status}. */
 @Command(
@@ -23,8 +19,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 the dataset is served and all replicas are current and reachable;",
       "65 any other state, or no such dataset; 78 no datasets are configured."
     })
-final class DataStatusCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable DataCommand parent;
+final class DataStatusCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -34,7 +29,7 @@ final class DataStatusCommand implements Callable<Integer> {
   private String set = "";
 
   @Override
-  public Integer call() throws ControlException {
-    return Objects.requireNonNull(parent).status(set);
+  protected int run(CliContext context) throws ControlException {
+    return DataCommand.status(context, set);
   }
 }

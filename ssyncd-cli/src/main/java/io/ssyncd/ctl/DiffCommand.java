@@ -1,13 +1,9 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code diff}. */
 @Command(
@@ -29,8 +25,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 the members are equal; 65 they differ; 75 there is no quorum, or",
       "a member does not respond."
     })
-final class DiffCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class DiffCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "MEMBER", description = "The first member.")
   private String first = "";
@@ -46,10 +41,9 @@ final class DiffCommand implements Callable<Integer> {
   private int limit = 100;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("diff").put("first", first).put("second", second);
-    Answer answer = tool.askPatiently(request.put("limit", limit), "comparing");
-    return tool.print(answer, DiffText::of);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
+    Answer answer = context.sendLongRunning(request.put("limit", limit), "comparing");
+    return context.print(answer, DiffText::of);
   }
 }

@@ -7,12 +7,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code digest}. */
 @Command(
@@ -30,16 +26,13 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 all members are equal; 65 some members differ; 75 there is no",
       "quorum, or a member cannot be compared now."
     })
-final class DigestCommand implements Callable<Integer> {
+final class DigestCommand extends BaseCommand {
   private static final String ROW = "%-8s %-26s %9s  %-16s  %s";
 
-  @ParentCommand private @Nullable Main main;
-
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.askForSteps(Main.request("digest"), "comparing");
-    return tool.print(answer, DigestCommand::text);
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
+    return context.print(answer, DigestCommand::text);
   }
 
   static String text(JsonNode report) {

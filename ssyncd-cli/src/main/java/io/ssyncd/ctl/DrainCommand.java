@@ -3,12 +3,8 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
 import java.time.Duration;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code drain}. */
 @Command(
@@ -30,8 +26,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 the daemon has stopped; 75 the daemon keeps running. The error",
       "message gives the reason."
     })
-final class DrainCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class DrainCommand extends BaseCommand {
 
   @Option(
       names = "--force",
@@ -49,28 +44,26 @@ final class DrainCommand implements Callable<Integer> {
   private Duration timeout = Duration.ofSeconds(60);
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     ObjectNode request =
-        Main.request("drain").put("force", force).put("timeoutSeconds", timeout.toSeconds());
-    Answer answer;
-    try (Progress progress = tool.progress("draining")) {
-      answer = tool.ask(request, item -> progress.at(item.path("step").asText()));
-    }
-    DaemonEnd.await(tool, answer.result());
-    if (tool.json()) {
-      tool.printJson(answer.result());
+        CliContext.newRequest("drain")
+            .put("force", force)
+            .put("timeoutSeconds", timeout.toSeconds());
+    Answer answer = context.sendWithProgress(request, "draining");
+    DaemonEnd.await(context, answer.result());
+    if (context.isJson()) {
+      context.printJson(answer.result());
     } else if (answer.result().hasNonNull("successor")) {
-      tool.printUtf8(
+      context.printUtf8(
           Foreign.shown(answer.result().path("successor").asText())
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
-      tool.printUtf8(
+      context.printUtf8(
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
     if (answer.result().hasNonNull("forced")) {
-      tool.err().println(Foreign.shown(answer.result().path("forced").asText()));
+      context.err().println(Foreign.shown(answer.result().path("forced").asText()));
     }
     return answer.exit();
   }

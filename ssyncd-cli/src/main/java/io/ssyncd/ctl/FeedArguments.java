@@ -52,7 +52,7 @@ final class FeedArguments {
               ? verb + " http requires the name of a farm"
               : verb + " " + kind + " applies to " + Nouns.of(kind).all() + " and takes no name");
     }
-    ObjectNode request = Main.request(verb).put("kind", kind);
+    ObjectNode request = CliContext.newRequest(verb).put("kind", kind);
     return farm == null ? request : request.put("scope", farm);
   }
 }

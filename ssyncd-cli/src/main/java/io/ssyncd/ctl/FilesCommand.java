@@ -1,12 +1,6 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code files}. */
 @Command(
@@ -20,18 +14,10 @@ import picocli.CommandLine.Spec;
       FilesDismissCommand.class
     },
     description = "Inspects, publishes and rolls back replicated file sets.")
-final class FilesCommand implements Runnable {
-  @ParentCommand private @Nullable Main main;
-  @Spec private CommandSpec spec = CommandSpec.create();
+final class FilesCommand extends BaseCommand {
 
   @Override
-  public void run() {
-    throw new ParameterException(
-        spec.commandLine(),
-        "a subcommand is required: status, diff, write, history, restore or dismiss");
-  }
-
-  Main main() {
-    return Objects.requireNonNull(main);
+  protected int run(CliContext context) {
+    throw usageError("a subcommand is required: status, diff, write, history, restore or dismiss");
   }
 }

@@ -1,14 +1,10 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code files diff}. */
 @Command(
@@ -28,8 +24,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 the files are equal; 65 they differ; 75 the member does not",
       "respond; 77 only root may use --reveal."
     })
-final class FilesDiffCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
+final class FilesDiffCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
@@ -49,10 +44,9 @@ final class FilesDiffCommand implements Callable<Integer> {
   private boolean reveal;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("files-diff").put("set", set).put("reveal", reveal);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("files-diff").put("set", set).put("reveal", reveal);
     of.ifPresent(other -> request.put("of", other));
-    return tool.print(tool.askForSteps(request, "comparing"), FilesDiffText::of);
+    return context.print(context.sendWithProgress(request, "comparing"), FilesDiffText::of);
   }
 }

@@ -1,12 +1,8 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code files dismiss}. */
 @Command(
@@ -25,16 +21,15 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 dismissed, or nothing to dismiss; 65 no such file set; 75 a",
       "member with conflict copies did not respond."
     })
-final class FilesDismissCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
+final class FilesDismissCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The file set.")
   private String set = "";
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("files-dismiss").put("set", set);
-    return tool.print(tool.askForSteps(request, "dismissing " + set), FilesText::dismissed);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
+    return context.print(
+        context.sendWithProgress(request, "dismissing " + set), FilesText::dismissed);
   }
 }

@@ -1,13 +1,9 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code files history}. */
 @Command(
@@ -21,8 +17,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 1 no stored version has the file; 65 no such file set."
     })
-final class FilesHistoryCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
+final class FilesHistoryCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
@@ -37,10 +32,9 @@ final class FilesHistoryCommand implements Callable<Integer> {
   private Optional<String> path = Optional.empty();
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("files-history").put("set", set);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("files-history").put("set", set);
     path.ifPresent(file -> request.put("path", file));
-    return tool.print(tool.askForSteps(request, "reading versions"), FilesText::history);
+    return context.print(context.sendWithProgress(request, "reading versions"), FilesText::history);
   }
 }

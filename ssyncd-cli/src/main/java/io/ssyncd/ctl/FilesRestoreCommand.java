@@ -1,17 +1,10 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code files restore}. */
 @Command(
@@ -31,9 +24,7 @@ import picocli.CommandLine.Spec;
       "Exit codes: 0 the files are in use; 65 a member refused the files; 75 there is",
       "no quorum, or another version of the file set was published first."
     })
-final class FilesRestoreCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
-  @Spec private CommandSpec spec = CommandSpec.create();
+final class FilesRestoreCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
@@ -58,25 +49,24 @@ final class FilesRestoreCommand implements Callable<Integer> {
   private boolean yes;
 
   @Override
-  public Integer call() throws ControlException {
+  protected int run(CliContext context) throws ControlException {
     if (lastKnown && version.isPresent()) {
-      throw new ParameterException(
-          spec.commandLine(),
+      throw usageError(
           "--last-known restores the newest version of the file set that this host has stored, so"
               + " omit VERSION");
     }
-    Main tool = Objects.requireNonNull(parent).main();
     String what = version.map(number -> "version " + number).orElse("the previous version");
     String question =
         lastKnown
             ? "Replace this host's files of " + set + " with the newest locally stored version?"
             : "Replace the files of " + set + " on all members with " + what + "?";
-    if (!Question.agreed(yes, question, tool.err())) {
-      tool.err().println("Cancelled. Nothing was restored.");
+    if (!yes && !context.confirm(question, "Cancelled. Nothing was restored.")) {
       return 0;
     }
-    ObjectNode request = Main.request("files-restore").put("set", set).put("lastKnown", lastKnown);
+    ObjectNode request =
+        CliContext.newRequest("files-restore").put("set", set).put("lastKnown", lastKnown);
     version.ifPresent(number -> request.put("number", number));
-    return tool.print(tool.askForSteps(request, "restoring " + set), FilesText::published);
+    return context.print(
+        context.sendWithProgress(request, "restoring " + set), FilesText::published);
   }
 }

@@ -2,14 +2,10 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code files status}. */
 @Command(
@@ -24,8 +20,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 all members are equal; 65 members differ, or no such file set; 75",
       "a member does not respond; 78 no file sets are configured."
     })
-final class FilesStatusCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
+final class FilesStatusCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -40,11 +35,10 @@ final class FilesStatusCommand implements Callable<Integer> {
   private boolean verify;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("files-status").put("verify", verify);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("files-status").put("verify", verify);
     set.ifPresent(name -> request.put("set", name));
-    Answer answer = tool.askForSteps(request, "comparing");
-    return tool.print(answer, status -> FilesText.status(status, Instant.now()));
+    Answer answer = context.sendWithProgress(request, "comparing");
+    return context.print(answer, status -> FilesText.status(status, Instant.now()));
   }
 }

@@ -2,14 +2,10 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code files write}. */
 @Command(
@@ -33,8 +29,7 @@ import picocli.CommandLine.ParentCommand;
       "no quorum, another version was published first, or a file is still being",
       "written; 77 only root may use --from."
     })
-final class FilesWriteCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable FilesCommand parent;
+final class FilesWriteCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "SET", description = "The name of the file set.")
   private String set = "";
@@ -64,11 +59,11 @@ final class FilesWriteCommand implements Callable<Integer> {
   private boolean force;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    ObjectNode request = Main.request("files-write").put("set", set).put("note", note);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("files-write").put("set", set).put("note", note);
     request.put("dryRun", dryRun).put("force", force);
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
-    return tool.print(tool.askForSteps(request, "publishing " + set), FilesText::published);
+    return context.print(
+        context.sendWithProgress(request, "publishing " + set), FilesText::published);
   }
 }

@@ -3,13 +3,9 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.Exit;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code find}. */
 @Command(
@@ -31,8 +27,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read; 77 not found,",
       "but secret session keys were not searched because you lack permission."
     })
-final class FindCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class FindCommand extends BaseCommand {
   @Mixin private Who where = new Who();
 
   @Parameters(
@@ -42,18 +37,17 @@ final class FindCommand implements Callable<Integer> {
   private String who = "";
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("find").put("who", who);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("find").put("who", who);
     where.into(request);
-    Answer answer = tool.askPatiently(request, "reading the Raft log");
-    tool.saySkipped(answer.result());
-    if (tool.json()) {
-      tool.printJson(answer.result());
+    Answer answer = context.sendLongRunning(request, "reading the Raft log");
+    context.warnIfSecretsSkipped(answer.result());
+    if (context.isJson()) {
+      context.printJson(answer.result());
     } else if (answer.exit() == Exit.NOT_FOUND) {
-      tool.err().println("ssyncdctl: No record matches that key or address.");
+      context.err().println("ssyncdctl: No record matches that key or address.");
     } else if (answer.exit() == Exit.OK) {
-      tool.printUtf8(text(answer.result()));
+      context.printUtf8(text(answer.result()));
     }
     return answer.exit();
   }

@@ -2,14 +2,11 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code import}. */
 @Command(
@@ -36,8 +33,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 success; 65 some records were refused; 75 this member is not the",
       "leader, the legacy master is unreachable, or another import is running."
     })
-final class ImportCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class ImportCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -73,9 +69,8 @@ final class ImportCommand implements Callable<Integer> {
   private int hz;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("import").put("master", master);
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("import").put("master", master);
     Until end = until;
     if (end != null && end.follow) {
       request.put("follow", true);
@@ -85,8 +80,8 @@ final class ImportCommand implements Callable<Integer> {
     if (hz != 0) {
       request.put("hz", hz);
     }
-    try (ImportText text = new ImportText(tool)) {
-      Answer answer = tool.ask(request, text);
+    try (ImportText text = new ImportText(context)) {
+      Answer answer = context.send(request, text);
       text.done(answer.result());
       return answer.exit();
     }

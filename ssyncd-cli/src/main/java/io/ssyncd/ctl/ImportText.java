@@ -23,7 +23,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
 
   private static final String RENEW = "\r\u001b[K";
 
-  private final Main tool;
+  private final CliContext context;
   private final boolean terminal = Terminal.own().err() && Terminal.own().moves();
   private final Thread interrupted = Threads.newThread("import-stopped", this::stopped);
   private final CountDownLatch over = new CountDownLatch(1);
@@ -34,8 +34,8 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
   private volatile @Nullable ObjectNode last;
   private volatile boolean done;
 
-  ImportText(Main tool) {
-    this.tool = tool;
+  ImportText(CliContext context) {
+    this.context = context;
     Runtime.getRuntime().addShutdownHook(interrupted);
   }
 
@@ -48,8 +48,8 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
   public void take(ObjectNode report) {
     last = report;
     if (terminal) {
-      tool.err().print(RENEW + line(report));
-      tool.err().flush();
+      context.err().print(RENEW + line(report));
+      context.err().flush();
     }
   }
 
@@ -69,7 +69,8 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
       asked.say();
       boolean unused = over.await(ENDING.toMillis(), TimeUnit.MILLISECONDS);
     } catch (IOException gone) {
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: Lost the connection to the daemon ("
                   + IoReason.of(gone)
@@ -85,15 +86,15 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
 
   private void print(ObjectNode report) {
     if (terminal) {
-      tool.err().print(RENEW);
-      tool.err().flush();
+      context.err().print(RENEW);
+      context.err().flush();
     }
-    if (tool.json()) {
-      tool.printJson(report);
+    if (context.isJson()) {
+      context.printJson(report);
     } else {
-      report(report).forEach(line -> tool.printUtf8(line + "\n"));
+      report(report).forEach(line -> context.printUtf8(line + "\n"));
     }
-    tool.flush();
+    context.flush();
   }
 
   private static String line(JsonNode report) {

@@ -12,22 +12,22 @@ interface ItemPrinter {
   final class Json implements ItemPrinter {
     private static final String HEAD = "{\"version\":1,\"items\":[";
 
-    private final Main tool;
+    private final CliContext context;
     private boolean any;
 
-    Json(Main tool) {
-      this.tool = tool;
+    Json(CliContext context) {
+      this.context = context;
     }
 
     @Override
     public void item(ObjectNode item) {
-      tool.printUtf8((any ? ",\n" : HEAD + "\n") + JsonText.of(item));
+      context.printUtf8((any ? ",\n" : HEAD + "\n") + JsonText.of(item));
       any = true;
     }
 
     @Override
     public void end() {
-      tool.print((any ? "" : HEAD) + "]}\n");
+      context.printLatin1((any ? "" : HEAD) + "]}\n");
     }
   }
 }

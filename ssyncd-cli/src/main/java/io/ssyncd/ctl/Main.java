@@ -1,23 +1,16 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Complaint;
-import io.ssyncd.cli.Foreign;
+import io.ssyncd.ctl.CliContext.Format;
 import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.control.Exit;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.function.Function;
-import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -48,25 +41,7 @@ import picocli.CommandLine.Spec;
       "daemon is not running, 75 if you should retry later, and 77 if permission is",
       "denied."
     })
-public final class Main implements Runnable {
-  /** A daemon waits for the cluster for 10 s at most before it answers. */
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
-
-  /** A write of one farm or table takes five minutes at most; there may be many, and a queue. */
-  private static final Duration LONG_PATIENCE = Duration.ofHours(1);
-
-  /** What an answer looks like. */
-  enum Format {
-    TEXT,
-    JSON;
-
-    /** As it is typed, and offered by completion. */
-    @Override
-    public String toString() {
-      return name().toLowerCase(Locale.ROOT);
-    }
-  }
-
+public final class Main implements Runnable, CliContext.Provider {
   @Option(
       names = "--socket",
       paramLabel = "PATH",
@@ -135,7 +110,7 @@ public final class Main implements Runnable {
     line.setExecutionExceptionHandler(
         (e, command, result) -> {
           if (e instanceof ControlException refused) {
-            main.fail(refused);
+            main.context().printError(refused);
             return refused.exit();
           }
           throw e;
@@ -185,138 +160,8 @@ public final class Main implements Runnable {
     throw new ParameterException(spec.commandLine(), "a command is required");
   }
 
-  boolean json() {
-    return format == Format.JSON;
-  }
-
-  PrintStream err() {
-    return err;
-  }
-
-  /** A request that says only its verb; add to it what the verb needs. */
-  static ObjectNode request(String verb) {
-    return JsonNodeFactory.instance.objectNode().put("verb", verb);
-  }
-
-  Answer ask(ObjectNode request, ControlClient.Items items) throws ControlException {
-    return ControlClient.ask(socket, request, PATIENCE, items);
-  }
-
-  /**
-   * Asks for what takes as long as it takes.
-   *
-   * @param what is done, for who waits at a terminal
-   */
-  Answer askPatiently(ObjectNode request, String what) throws ControlException {
-    try (Progress unused = progress(what)) {
-      return ControlClient.ask(socket, request, LONG_PATIENCE, item -> {});
-    }
-  }
-
-  /** The same of what tells how far it is: items with a {@code step}. */
-  Answer askForSteps(ObjectNode request, String what) throws ControlException {
-    try (Progress progress = progress(what)) {
-      return ask(request, item -> progress.at(item.path("step").asText()));
-    }
-  }
-
-  /** Asks, and sends a file behind the request; takes as long as it takes. */
-  Answer send(ObjectNode request, Path body, String what) throws ControlException {
-    try (Progress unused = progress(what)) {
-      return ControlClient.ask(socket, request, LONG_PATIENCE, body, item -> {});
-    }
-  }
-
-  /** Shows that something goes on, if somebody can see it. */
-  Progress progress(String what) {
-    return new Progress(err, terminal, what);
-  }
-
-  void flush() {
-    out.flush();
-  }
-
-  Answer ask(ObjectNode request) throws ControlException {
-    return ask(request, item -> {});
-  }
-
-  /** Prints characters as bytes, one each: session keys come so. */
-  void print(String text) {
-    print(text.getBytes(StandardCharsets.ISO_8859_1));
-  }
-
-  /** Prints bytes as they are. */
-  void print(byte[] bytes) {
-    out.write(bytes, 0, bytes.length);
-  }
-
-  /** Prints names, which are text in UTF-8. */
-  void printUtf8(String text) {
-    print(text.getBytes(StandardCharsets.UTF_8));
-  }
-
-  /** Whether a person reads the answer, and not a script that compares it. */
-  boolean isRead() {
-    return terminal.out() && !json();
-  }
-
-  /** The old tool ends every answer that is not empty with one more newline. */
-  void printOld(String answer) {
-    if (!answer.isEmpty()) {
-      print(answer + "\n");
-    }
-  }
-
-  /** Says to scripts what the old tool said, and the same to people in plain words. */
-  void print(String old, String plain) {
-    if (isRead()) {
-      printUtf8(plain + "\n");
-    } else {
-      printOld(old);
-    }
-  }
-
-  /** Says of an answer that it is not about all keys, if it is not. */
-  void saySkipped(JsonNode answer) {
-    if (answer.path("secretsSkipped").asBoolean()) {
-      err.println(
-          "ssyncdctl: Secret session keys were not searched. Only root and the group in"
-              + " control.secrets may search them.\n"
-              + "Any user can search by the hidden-... name that ssyncdctl show prints in place of"
-              + " such a key.");
-    }
-  }
-
-  void printJson(ObjectNode document) {
-    printUtf8(JsonText.of(document) + "\n");
-  }
-
-  /**
-   * Prints an answer as it is wanted.
-   *
-   * @param text makes the text for people
-   * @return the exit code
-   */
-  int print(Answer answer, Function<JsonNode, String> text) {
-    if (json()) {
-      printJson(answer.result());
-    } else {
-      printUtf8(text.apply(answer.result()));
-    }
-    return answer.exit();
-  }
-
-  private void fail(ControlException refused) {
-    if (json()) {
-      printJson(
-          JsonNodeFactory.instance
-              .objectNode()
-              .put("version", 1)
-              .put("error", refused.code())
-              .put("text", refused.getMessage()));
-    }
-    // The daemon passes on what others told it: peers, an old master, pound.cfg.
-    String text = String.valueOf(refused.getMessage());
-    err.println("ssyncdctl: " + text.lines().map(Foreign::shown).collect(Collectors.joining("\n")));
+  @Override
+  public CliContext context() {
+    return new CliContext(socket, format, out, err, terminal);
   }
 }

@@ -4,13 +4,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
 import java.time.Duration;
 import java.util.Locale;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code maintenance}. */
 @Command(
@@ -29,7 +25,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 success; 75 no other member took over. The error message gives",
       "the reason."
     })
-final class MaintenanceCommand implements Callable<Integer> {
+final class MaintenanceCommand extends BaseCommand {
   /** Which way. */
   enum To {
     ON,
@@ -41,8 +37,6 @@ final class MaintenanceCommand implements Callable<Integer> {
       return name().toLowerCase(Locale.ROOT);
     }
   }
-
-  @ParentCommand private @Nullable Main main;
 
   @Parameters(
       index = "0",
@@ -66,29 +60,25 @@ final class MaintenanceCommand implements Callable<Integer> {
   private Duration timeout = Duration.ofSeconds(60);
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     ObjectNode request =
-        Main.request("maintenance")
+        CliContext.newRequest("maintenance")
             .put("to", to.toString())
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    Answer answer;
-    try (Progress progress = tool.progress("handing over")) {
-      answer = tool.ask(request, item -> progress.at(item.path("step").asText()));
-    }
+    Answer answer = context.sendWithProgress(request, "handing over");
     String successor = answer.result().path("successor").asText("");
-    if (tool.json()) {
-      tool.printJson(answer.result());
+    if (context.isJson()) {
+      context.printJson(answer.result());
     } else if (to == To.OFF) {
-      tool.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
+      context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
     } else {
-      tool.printUtf8(
+      context.printUtf8(
           (successor.isEmpty() ? "" : Foreign.shown(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
     if (answer.result().hasNonNull("forced")) {
-      tool.err().println(Foreign.shown(answer.result().path("forced").asText()));
+      context.err().println(Foreign.shown(answer.result().path("forced").asText()));
     }
     return answer.exit();
   }

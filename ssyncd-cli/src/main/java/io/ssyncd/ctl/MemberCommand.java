@@ -1,38 +1,29 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code member add} and {@code member remove}. */
 @Command(
     name = "member",
     subcommands = {MemberCommand.Add.class, MemberCommand.Remove.class},
     description = "Adds a member to the cluster, or removes one.")
-final class MemberCommand implements Runnable {
-  @ParentCommand private @Nullable Main main;
-  @Spec private CommandSpec spec = CommandSpec.create();
+final class MemberCommand extends BaseCommand {
 
   @Override
-  public void run() {
-    throw new ParameterException(spec.commandLine(), "a subcommand is required: add or remove");
+  protected int run(CliContext context) {
+    throw usageError("a subcommand is required: add or remove");
   }
 
-  private int ask(ObjectNode request, String done) throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.askForSteps(request, "changing the membership");
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+  private static int ask(CliContext context, ObjectNode request, String done)
+      throws ControlException {
+    Answer answer = context.sendWithProgress(request, "changing the membership");
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     } else {
-      tool.printUtf8(done + "\n");
+      context.printUtf8(done + "\n");
     }
     return answer.exit();
   }
@@ -54,8 +45,7 @@ final class MemberCommand implements Runnable {
         "Exit codes: 0 success; 64 invalid address; 75 there is no quorum, or another",
         "membership change is in progress."
       })
-  static final class Add implements Callable<Integer> {
-    @ParentCommand private @Nullable MemberCommand member;
+  static final class Add extends BaseCommand {
 
     @Parameters(index = "0", paramLabel = "NAME", description = "The member's name.")
     private String name = "";
@@ -72,14 +62,14 @@ final class MemberCommand implements Runnable {
     private boolean witness;
 
     @Override
-    public Integer call() throws ControlException {
-      return Objects.requireNonNull(member)
-          .ask(
-              Main.request("member-add")
-                  .put("name", name)
-                  .put("address", address)
-                  .put("witness", witness),
-              name + " is now a member. Start ssyncd on that host.");
+    protected int run(CliContext context) throws ControlException {
+      return ask(
+          context,
+          CliContext.newRequest("member-add")
+              .put("name", name)
+              .put("address", address)
+              .put("witness", witness),
+          name + " is now a member. Start ssyncd on that host.");
     }
   }
 
@@ -95,8 +85,7 @@ final class MemberCommand implements Runnable {
         "Exit codes: 0 success; 75 refused, because the remaining members would have no",
         "quorum."
       })
-  static final class Remove implements Callable<Integer> {
-    @ParentCommand private @Nullable MemberCommand member;
+  static final class Remove extends BaseCommand {
 
     @Parameters(index = "0", paramLabel = "NAME", description = "The member's name.")
     private String name = "";
@@ -107,11 +96,11 @@ final class MemberCommand implements Runnable {
     private boolean force;
 
     @Override
-    public Integer call() throws ControlException {
-      return Objects.requireNonNull(member)
-          .ask(
-              Main.request("member-remove").put("name", name).put("force", force),
-              name + " was removed from the cluster.");
+    protected int run(CliContext context) throws ControlException {
+      return ask(
+          context,
+          CliContext.newRequest("member-remove").put("name", name).put("force", force),
+          name + " was removed from the cluster.");
     }
   }
 }

@@ -1,10 +1,6 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code members}. */
 @Command(
@@ -21,13 +17,11 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 even if members are down. Use status or health for monitoring."
     })
-final class MembersCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class MembersCommand extends BaseCommand {
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.ask(Main.request("members"));
-    return tool.print(answer, result -> MembersText.of(result.path("members")));
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = context.send(CliContext.newRequest("members"));
+    return context.print(answer, result -> MembersText.of(result.path("members")));
   }
 }

@@ -9,26 +9,27 @@ import java.util.Optional;
  * tables scripts read both outputs together, as the old tool had it.
  */
 final class Nothing implements ItemPrinter {
-  private final Main tool;
+  private final CliContext context;
   private final String what;
   private final ItemPrinter out;
   private boolean any;
 
-  private Nothing(Main tool, String what, ItemPrinter out) {
-    this.tool = tool;
+  private Nothing(CliContext context, String what, ItemPrinter out) {
+    this.context = context;
     this.what = what;
     this.out = out;
   }
 
   /** The printer as it is, or one that also says so. */
-  static ItemPrinter said(Main tool, String kind, Optional<String> scope, ItemPrinter out) {
+  static ItemPrinter said(
+      CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     Nouns nouns = Nouns.of(kind);
     boolean map = kind.equals(KindWord.NFT) && scope.isPresent();
     String what =
         scope
             .map(name -> "no records of " + nouns.scope() + " " + name)
             .orElse("no " + nouns.records());
-    return map || tool.isRead() ? new Nothing(tool, what, out) : out;
+    return map || context.isInteractive() ? new Nothing(context, what, out) : out;
   }
 
   @Override
@@ -41,7 +42,7 @@ final class Nothing implements ItemPrinter {
   public void end() {
     out.end();
     if (!any) {
-      tool.err().println("ssyncdctl: The cluster holds " + what + ".");
+      context.err().println("ssyncdctl: The cluster holds " + what + ".");
     }
   }
 }

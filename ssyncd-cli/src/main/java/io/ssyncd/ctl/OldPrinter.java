@@ -6,24 +6,24 @@ import java.util.function.BiConsumer;
 
 /** Prints items as the old tool did, with its newline behind them if there are any. */
 final class OldPrinter implements ItemPrinter {
-  private final Main tool;
+  private final CliContext context;
   private final OldListing listing;
   private final BiConsumer<OldListing, ObjectNode> how;
 
-  private OldPrinter(Main tool, BiConsumer<OldListing, ObjectNode> how) {
-    this.tool = tool;
-    this.listing = new OldListing(tool::print);
+  private OldPrinter(CliContext context, BiConsumer<OldListing, ObjectNode> how) {
+    this.context = context;
+    this.listing = new OldListing(context::printBytes);
     this.how = how;
   }
 
   /** Of {@code show}. */
-  static ItemPrinter show(Main tool) {
-    return new OldPrinter(tool, OldListing::record);
+  static ItemPrinter show(CliContext context) {
+    return new OldPrinter(context, OldListing::record);
   }
 
   /** Of {@code count}. */
-  static ItemPrinter count(Main tool) {
-    return new OldPrinter(tool, OldListing::count);
+  static ItemPrinter count(CliContext context) {
+    return new OldPrinter(context, OldListing::count);
   }
 
   @Override
@@ -34,10 +34,11 @@ final class OldPrinter implements ItemPrinter {
   @Override
   public void end() {
     if (!listing.isEmpty()) {
-      tool.print("\n");
+      context.printLatin1("\n");
     }
     if (listing.hidden() > 0) {
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: "
                   + listing.hidden()

@@ -4,16 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
 import java.time.Duration;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code purge}. */
 @Command(
@@ -45,9 +39,7 @@ import picocli.CommandLine.Spec;
       "members are up; 77 nothing matched, but only root and the group in",
       "control.secrets may search secret keys."
     })
-final class PurgeCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
-  @Spec private @Nullable CommandSpec spec;
+final class PurgeCommand extends BaseCommand {
 
   @Option(
       names = "--key",
@@ -81,30 +73,28 @@ final class PurgeCommand implements Callable<Integer> {
   private boolean yes;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     ObjectNode request = request();
     if (!dryRun && !yes && Terminal.own().in()) {
-      Answer found = tool.askPatiently(request.deepCopy().put("dryRun", true), "searching");
-      tool.saySkipped(found.result());
+      Answer found = context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
+      context.warnIfSecretsSkipped(found.result());
       String question = "Purge " + records(found.result()) + " from all members?";
-      if (!Question.agreed(false, question, tool.err())) {
-        tool.err().println("Cancelled. No records were purged.");
+      if (!context.confirm(question, "Cancelled. No records were purged.")) {
         return 0;
       }
     }
-    Answer answer = tool.askPatiently(request.put("dryRun", dryRun), "purging");
-    tool.saySkipped(answer.result());
-    return tool.print(answer, PurgeCommand::text);
+    Answer answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
+    context.warnIfSecretsSkipped(answer.result());
+    return context.print(answer, PurgeCommand::text);
   }
 
   private ObjectNode request() {
     if (key == null && address == null && olderThan == null) {
-      throw wrong(
+      throw usageError(
           "--key, --address or --older-than is required; to delete all records, use ssyncdctl"
               + " clear");
     }
-    ObjectNode request = Main.request("purge");
+    ObjectNode request = CliContext.newRequest("purge");
     if (key != null) {
       request.put("key", key);
     }
@@ -116,10 +106,6 @@ final class PurgeCommand implements Callable<Integer> {
     }
     where.into(request);
     return request;
-  }
-
-  private ParameterException wrong(String text) {
-    return new ParameterException(Objects.requireNonNull(spec).commandLine(), text);
   }
 
   static String text(JsonNode result) {

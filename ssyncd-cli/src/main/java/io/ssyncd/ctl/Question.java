@@ -16,12 +16,11 @@ final class Question {
   /**
    * Whether to go on.
    *
-   * @param yes the operator said so already
    * @param question in words, without the choice
    * @param to where the question goes: beside the answer, which may be read by a program
    */
-  static boolean agreed(boolean yes, String question, PrintStream to) {
-    if (yes || !Terminal.own().in()) {
+  static boolean agreed(String question, PrintStream to) {
+    if (!Terminal.own().in()) {
       return true;
     }
     to.print(Foreign.shown(question) + " [y/N] ");

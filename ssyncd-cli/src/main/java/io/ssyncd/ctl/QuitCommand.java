@@ -1,10 +1,6 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code quit}. */
 @Command(
@@ -15,16 +11,14 @@ import picocli.CommandLine.ParentCommand;
           + " 15 s for the process to exit, or up to 135 s if datasets are configured."
     },
     footer = {"", "Examples:", "  ssyncdctl quit   stop the daemon on this host"})
-final class QuitCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class QuitCommand extends BaseCommand {
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.ask(Main.request("quit"));
-    DaemonEnd.await(tool, answer.result());
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = context.send(CliContext.newRequest("quit"));
+    DaemonEnd.await(context, answer.result());
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     }
     return answer.exit();
   }

@@ -4,11 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code reload}. */
 @Command(
@@ -25,13 +21,13 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 success; 65 a setting could not be applied; 78 the file has an",
       "error."
     })
-final class ReloadCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class ReloadCommand extends BaseCommand {
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    return tool.print(tool.askForSteps(Main.request("reload"), "reloading"), ReloadCommand::text);
+  protected int run(CliContext context) throws ControlException {
+    return context.print(
+        context.sendWithProgress(CliContext.newRequest("reload"), "reloading"),
+        ReloadCommand::text);
   }
 
   private static String text(JsonNode result) {

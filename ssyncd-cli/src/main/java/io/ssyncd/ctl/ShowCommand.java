@@ -2,14 +2,10 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code show}. */
 @Command(
@@ -37,8 +33,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 success, even if there are no records; 77 no permission to use",
       "--reveal."
     })
-final class ShowCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class ShowCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -61,26 +56,25 @@ final class ShowCommand implements Callable<Integer> {
   private boolean reveal;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.of(scope, what);
     if (what.equals(KindWord.OrMode.MODE)) {
-      Answer answer = tool.ask(Main.request("mode"));
-      if (tool.json()) {
-        tool.printJson(answer.result().put("version", 1));
+      Answer answer = context.send(CliContext.newRequest("mode"));
+      if (context.isJson()) {
+        context.printVersionedJson(answer.result());
       } else {
-        tool.printOld(answer.result().path("mode").asText());
+        context.printLegacy(answer.result().path("mode").asText());
       }
       return answer.exit();
     }
-    ObjectNode request = Main.request("show").put("kind", what);
+    ObjectNode request = CliContext.newRequest("show").put("kind", what);
     if (reveal) {
       request.put("reveal", true);
     }
     name.ifPresent(one -> request.put("scope", one));
-    ItemPrinter plain = tool.json() ? new ItemPrinter.Json(tool) : OldPrinter.show(tool);
-    ItemPrinter printer = Nothing.said(tool, what, name, plain);
-    Answer answer = tool.ask(request, printer::item);
+    ItemPrinter plain = context.isJson() ? new ItemPrinter.Json(context) : OldPrinter.show(context);
+    ItemPrinter printer = Nothing.said(context, what, name, plain);
+    Answer answer = context.send(request, printer::item);
     printer.end();
     return answer.exit();
   }

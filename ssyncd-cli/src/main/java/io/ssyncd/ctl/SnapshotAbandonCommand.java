@@ -1,10 +1,6 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code snapshot abandon}. */
 @Command(
@@ -20,17 +16,15 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 75 no quorum."
     })
-final class SnapshotAbandonCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable SnapshotCommand parent;
+final class SnapshotAbandonCommand extends BaseCommand {
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
-    Answer answer = tool.ask(Main.request("snapshot-abandon"));
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = context.send(CliContext.newRequest("snapshot-abandon"));
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     } else if (!answer.result().path("abandoned").asBoolean()) {
-      tool.err().println("There is no unfinished restore to discard.");
+      context.err().println("There is no unfinished restore to discard.");
     }
     return answer.exit();
   }

@@ -4,13 +4,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code snapshot restore}. The whole file is read and checked before the daemon is asked. */
 @Command(
@@ -30,8 +26,7 @@ import picocli.CommandLine.ParentCommand;
       "cluster; 66 the file cannot be read; 75 no quorum, and nothing has changed; 77",
       "permission denied."
     })
-final class SnapshotRestoreCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable SnapshotCommand parent;
+final class SnapshotRestoreCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -48,8 +43,7 @@ final class SnapshotRestoreCommand implements Callable<Integer> {
   private boolean yes;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
+  protected int run(CliContext context) throws ControlException {
     SavedTable saved = SavedFile.read(file, record -> {});
     String question =
         "Replace all records in the cluster with the "
@@ -59,16 +53,16 @@ final class SnapshotRestoreCommand implements Callable<Integer> {
             + " from cluster "
             + saved.cluster()
             + "?";
-    if (!Question.agreed(yes, question, tool.err())) {
-      tool.err().println("Cancelled. Nothing was restored.");
+    if (!yes && !context.confirm(question, "Cancelled. Nothing was restored.")) {
       return 0;
     }
-    ObjectNode request = Main.request("snapshot-restore").put("otherCluster", force);
-    Answer answer = tool.send(request, file, "restoring " + saved.records() + " records");
-    if (tool.json()) {
-      tool.printJson(answer.result());
+    ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
+    Answer answer = context.upload(request, file, "restoring " + saved.records() + " records");
+    if (context.isJson()) {
+      context.printJson(answer.result());
     } else {
-      tool.err()
+      context
+          .err()
           .println(
               "restored "
                   + SavedFile.describe(answer.result())

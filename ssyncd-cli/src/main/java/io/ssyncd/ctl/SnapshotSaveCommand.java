@@ -15,12 +15,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /**
  * {@code snapshot save}. The file is written beside the wanted one with mode 0600, synced, read
@@ -44,8 +42,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 saved; 73 the file already exists or cannot be created; 75 no",
       "quorum; 77 permission denied."
     })
-final class SnapshotSaveCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable SnapshotCommand parent;
+final class SnapshotSaveCommand extends BaseCommand {
 
   @Parameters(index = "0", paramLabel = "FILE", description = "The file to create.")
   private Path file = Path.of("");
@@ -54,8 +51,7 @@ final class SnapshotSaveCommand implements Callable<Integer> {
   private boolean force;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
+  protected int run(CliContext context) throws ControlException {
     Path target = file.toAbsolutePath();
     if (!force && Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
       throw new ControlException(
@@ -67,15 +63,15 @@ final class SnapshotSaveCommand implements Callable<Integer> {
       beside =
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
-      Answer answer = fetch(tool, beside);
+      Answer answer = fetch(context, beside);
       SavedTable unused = SavedFile.verify(beside, record -> {});
       Files.move(
           beside, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       sync(Objects.requireNonNull(target.getParent()));
-      if (tool.json()) {
-        tool.printJson(answer.result());
+      if (context.isJson()) {
+        context.printJson(answer.result());
       } else {
-        tool.err().println("saved " + SavedFile.describe(answer.result()) + " to " + file);
+        context.err().println("saved " + SavedFile.describe(answer.result()) + " to " + file);
       }
       return answer.exit();
     } catch (IOException e) {
@@ -85,14 +81,14 @@ final class SnapshotSaveCommand implements Callable<Integer> {
     }
   }
 
-  private static Answer fetch(Main tool, Path to) throws ControlException, IOException {
+  private static Answer fetch(CliContext context, Path to) throws ControlException, IOException {
     try (FileChannel channel = FileChannel.open(to, StandardOpenOption.WRITE);
         OutputStream out = Channels.newOutputStream(channel);
-        Progress progress = tool.progress("saving")) {
+        Progress progress = context.progress("saving")) {
       IOException[] failed = new IOException[1];
       Answer answer =
-          tool.ask(
-              Main.request("snapshot-save"),
+          context.send(
+              CliContext.newRequest("snapshot-save"),
               item -> {
                 try {
                   if (failed[0] == null) {

@@ -9,14 +9,10 @@ import io.ssyncd.daemon.control.SavedJson;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code snapshot show}. Reads the whole file; no daemon is asked. */
 @Command(
@@ -33,8 +29,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 the file is valid; 65 the file is damaged; 66 the file cannot be",
       "read."
     })
-final class SnapshotShowCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable SnapshotCommand parent;
+final class SnapshotShowCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -43,8 +38,7 @@ final class SnapshotShowCommand implements Callable<Integer> {
   private Path file = Path.of("");
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(parent).main();
+  protected int run(CliContext context) throws ControlException {
     SortedMap<Scope, Long> counts = new TreeMap<>();
     SavedTable saved =
         SavedFile.read(
@@ -61,7 +55,7 @@ final class SnapshotShowCommand implements Callable<Integer> {
                 .put("kind", scope.kind().word())
                 .put("scope", scope.name())
                 .put("records", records));
-    return tool.print(new Answer(Exit.OK, result), SnapshotShowCommand::text);
+    return context.print(new Answer(Exit.OK, result), SnapshotShowCommand::text);
   }
 
   private static String text(JsonNode saved) {

@@ -1,11 +1,7 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code start}. */
 @Command(
@@ -24,20 +20,18 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 65 no such farm; 75 no quorum."
     })
-final class StartCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class StartCommand extends BaseCommand {
   @Mixin private FeedArguments feed = new FeedArguments();
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = ask(tool);
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = ask(context);
     boolean first = answer.result().path("first").asBoolean();
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     } else {
       boolean already = !first && !feed.http();
-      tool.print(
+      context.printLegacyOrPlain(
           old(first), (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
     return answer.exit();
@@ -51,15 +45,15 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /** A refusal has an old text of its own. */
-  private Answer ask(Main tool) throws ControlException {
+  private Answer ask(CliContext context) throws ControlException {
     try {
-      return tool.ask(feed.request("start"));
+      return context.send(feed.request("start"));
     } catch (ControlException e) {
       if (feed.http()
-          && !tool.json()
-          && !tool.isRead()
+          && !context.isJson()
+          && !context.isInteractive()
           && e.code().equals(ControlException.REFUSED)) {
-        tool.printOld("error adding http farm listener");
+        context.printLegacy("error adding http farm listener");
       }
       throw e;
     }

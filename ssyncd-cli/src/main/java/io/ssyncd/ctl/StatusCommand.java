@@ -5,12 +5,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.Exit;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code status}. */
 @Command(
@@ -26,7 +22,7 @@ import picocli.CommandLine.ParentCommand;
       "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 3 the daemon is not running; 4",
       "unknown (permission denied, or no response)."
     })
-final class StatusCommand implements Callable<Integer> {
+final class StatusCommand extends BaseCommand {
   private static final int MOST_ROWS = 10;
 
   /** By then a member that was started has heard of a majority, if there is one. */
@@ -45,17 +41,14 @@ final class StatusCommand implements Callable<Integer> {
               + " counts.")
   private boolean verbose;
 
-  @ParentCommand private @Nullable Main main;
-
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     try {
-      Answer answer = ask(tool);
+      Answer answer = ask(context);
       int rows = all ? Integer.MAX_VALUE : MOST_ROWS;
-      return tool.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbose));
+      return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbose));
     } catch (ControlException e) {
-      return absent(tool, e);
+      return absent(context, e);
     }
   }
 
@@ -63,12 +56,12 @@ final class StatusCommand implements Callable<Integer> {
    * The status; of a daemon that has just been started once it has heard the others, for until then
    * it knows of no majority.
    */
-  static Answer ask(Main tool) throws ControlException {
+  static Answer ask(CliContext context) throws ControlException {
     StartingDaemon starting = new StartingDaemon(TO_HEAR);
-    ObjectNode request = Main.request("status").put("details", !tool.json());
-    Answer answer = tool.ask(request);
+    ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
+    Answer answer = context.send(request);
     while (lacksQuorum(answer) && starting.awaited()) {
-      answer = tool.ask(request);
+      answer = context.send(request);
     }
     return answer;
   }
@@ -77,12 +70,12 @@ final class StatusCommand implements Callable<Integer> {
     return answer.exit() == Exit.NO_QUORUM && !answer.result().path("members").isEmpty();
   }
 
-  private static int absent(Main tool, ControlException e) {
-    if (tool.json()) {
-      tool.printJson(
+  private static int absent(CliContext context, ControlException e) {
+    if (context.isJson()) {
+      context.printJson(
           JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.code()));
     } else {
-      tool.err().println("ssyncdctl: " + e.getMessage());
+      context.err().println("ssyncdctl: " + e.getMessage());
     }
     return exit(e);
   }

@@ -1,11 +1,7 @@
 package io.ssyncd.ctl;
 
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code stop}. */
 @Command(
@@ -22,23 +18,21 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 success; 75 no quorum."
     })
-final class StopCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class StopCommand extends BaseCommand {
   @Mixin private FeedArguments feed = new FeedArguments();
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    Answer answer = tool.ask(feed.request("stop"));
+  protected int run(CliContext context) throws ControlException {
+    Answer answer = context.send(feed.request("stop"));
     boolean none = answer.result().path("first").asBoolean();
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     } else if (none) {
-      tool.print(
+      context.printLegacyOrPlain(
           feed.kind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
     } else {
-      tool.print(
+      context.printLegacyOrPlain(
           feed.http() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }

@@ -26,15 +26,12 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /**
  * {@code support}. What cannot be had is named in the archive, and so it works without a daemon.
@@ -54,7 +51,7 @@ import picocli.CommandLine.ParentCommand;
       "",
       "Exit codes: 0 created; 73 the file already exists or cannot be created."
     })
-final class SupportCommand implements Callable<Integer> {
+final class SupportCommand extends BaseCommand {
   private static final int METRICS_PATIENCE_MS = 10_000;
 
   /**
@@ -67,8 +64,6 @@ final class SupportCommand implements Callable<Integer> {
   /** Arguments of hooks may be tokens. */
   private static final Pattern ARGUMENTS =
       Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);
-
-  @ParentCommand private @Nullable Main main;
 
   @Parameters(
       index = "0",
@@ -94,19 +89,18 @@ final class SupportCommand implements Callable<Integer> {
   private Path logFile = Path.of("");
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     Path target = file == null ? Path.of("ssyncd-support-" + now() + ".zip") : file;
     ObjectNode result =
         JsonNodeFactory.instance.objectNode().put("version", 1).put("file", target.toString());
     boolean begun = false;
     try (SupportArchive archive = new SupportArchive(target);
-        Progress progress = tool.progress("collecting")) {
+        Progress progress = context.progress("collecting")) {
       begun = true;
       progress.at("configuration");
       archive.add("configuration.txt", this::configuration);
       progress.at("status and metrics");
-      archive.add("status.json", () -> status(tool));
+      archive.add("status.json", () -> status(context));
       archive.add("metrics.txt", this::metrics);
       progress.at("logs");
       archive.add("journal.txt", SupportCommand::journal);
@@ -128,7 +122,7 @@ final class SupportCommand implements Callable<Integer> {
           "cannot-create",
           "Cannot create " + target + ": " + IoReason.of(e) + "." + half);
     }
-    return tool.print(new Answer(Exit.OK, result), SupportCommand::text);
+    return context.print(new Answer(Exit.OK, result), SupportCommand::text);
   }
 
   /** Half an archive is none, and would be in the way of the next. */
@@ -183,9 +177,9 @@ final class SupportCommand implements Callable<Integer> {
     }
   }
 
-  private static String status(Main tool) throws IOException {
+  private static String status(CliContext context) throws IOException {
     try {
-      ObjectNode status = tool.ask(Main.request("status")).result();
+      ObjectNode status = context.send(CliContext.newRequest("status")).result();
       for (String examples : List.of("examples", "planned")) {
         status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
       }

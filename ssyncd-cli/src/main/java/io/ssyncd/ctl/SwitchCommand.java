@@ -4,16 +4,9 @@ import io.ssyncd.cli.Foreign;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code switch}. */
 @Command(
@@ -34,7 +27,7 @@ import picocli.CommandLine.Spec;
       "",
       "Exit codes: 0 success; 75 no member can take over now."
     })
-final class SwitchCommand implements Callable<Integer> {
+final class SwitchCommand extends BaseCommand {
   /** Which way. */
   enum To {
     MASTER,
@@ -46,8 +39,6 @@ final class SwitchCommand implements Callable<Integer> {
       return name().toLowerCase(Locale.ROOT);
     }
   }
-
-  @ParentCommand private @Nullable Main main;
 
   @Parameters(
       index = "0",
@@ -79,30 +70,29 @@ final class SwitchCommand implements Callable<Integer> {
           "How long to wait for a successor that is catching up (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);
 
-  @Spec private CommandSpec spec = CommandSpec.create();
-
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
+  protected int run(CliContext context) throws ControlException {
     if (!old.isEmpty()) {
       checkOldWords();
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: Ignoring the address and port, because members already know each other's"
                   + " addresses.");
     }
     Answer answer =
-        tool.askForSteps(
-            Main.request("switch")
+        context.sendWithProgress(
+            CliContext.newRequest("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
                 .put("force", force)
                 .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
-    if (tool.json()) {
-      tool.printJson(answer.result().put("version", 1));
+    if (context.isJson()) {
+      context.printVersionedJson(answer.result());
     }
     if (answer.result().hasNonNull("forced")) {
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
                   + Foreign.shown(answer.result().path("forced").asText())
@@ -122,8 +112,7 @@ final class SwitchCommand implements Callable<Integer> {
                 && old.get(2).equals("port")
                 && isPort(old.get(3));
     if (!known) {
-      throw new ParameterException(
-          spec.commandLine(),
+      throw usageError(
           "expected "
               + (master ? "switch master [port P]" : "switch backup [address A port P]")
               + ", not "

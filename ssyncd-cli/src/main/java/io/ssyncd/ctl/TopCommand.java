@@ -3,15 +3,8 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.ParentCommand;
-import picocli.CommandLine.Spec;
 
 /** {@code top}. */
 @Command(
@@ -29,13 +22,10 @@ import picocli.CommandLine.Spec;
       "",
       "Exit codes: 0 healthy; 1 degraded; 2 no quorum; 69 the daemon has stopped."
     })
-final class TopCommand implements Callable<Integer> {
+final class TopCommand extends BaseCommand {
   private static final int ALL = 10_000;
   private static final Duration SHORTEST = Duration.ofSeconds(1);
   private static final Duration LONGEST = Duration.ofSeconds(60);
-
-  @ParentCommand private @Nullable Main main;
-  @Spec private CommandSpec spec = CommandSpec.create();
 
   @Option(
       names = "--once",
@@ -51,57 +41,56 @@ final class TopCommand implements Callable<Integer> {
   private Duration interval = Duration.ofSeconds(2);
 
   @Override
-  public Integer call() throws ControlException, InterruptedException {
+  protected int run(CliContext context) throws ControlException, InterruptedException {
     if (interval.compareTo(SHORTEST) < 0 || interval.compareTo(LONGEST) > 0) {
-      throw new ParameterException(spec.commandLine(), "--interval must be between 1s and 60s");
+      throw usageError("--interval must be between 1s and 60s");
     }
-    Main tool = Objects.requireNonNull(main);
     Terminal terminal = Terminal.own();
-    if (once || tool.json() || !terminal.in() || !terminal.out()) {
-      return once(tool);
+    if (once || context.isJson() || !terminal.in() || !terminal.out()) {
+      return once(context);
     }
-    return terminal.moves() ? live(tool) : again(tool);
+    return terminal.moves() ? live(context) : again(context);
   }
 
-  private Answer look(Main tool) throws ControlException {
-    return tool.ask(Main.request("top"));
+  private Answer look(CliContext context) throws ControlException {
+    return context.send(CliContext.newRequest("top"));
   }
 
-  private Integer once(Main tool) throws ControlException, InterruptedException {
-    Answer before = look(tool);
+  private Integer once(CliContext context) throws ControlException, InterruptedException {
+    Answer before = look(context);
     Thread.sleep(interval.toMillis());
-    Answer after = look(tool);
+    Answer after = look(context);
     Rates rates = Rates.between(before.result(), after.result());
-    if (tool.json()) {
+    if (context.isJson()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
       node.put("intervalMs", rates.interval().toMillis());
       node.put("entries", rates.entries());
       node.put("changes", rates.changes());
       node.put("events", rates.allEvents());
-      tool.printJson(document);
+      context.printJson(document);
     } else {
-      tool.printUtf8(TopText.of(after.result(), rates, ALL));
+      context.printUtf8(TopText.of(after.result(), rates, ALL));
     }
     return after.exit();
   }
 
   /** On a terminal whose cursor cannot be moved: one look below the other, until interrupted. */
-  private Integer again(Main tool) throws ControlException, InterruptedException {
-    Answer before = look(tool);
+  private Integer again(CliContext context) throws ControlException, InterruptedException {
+    Answer before = look(context);
     while (true) {
       Thread.sleep(interval.toMillis());
-      Answer after = look(tool);
+      Answer after = look(context);
       Rates rates = Rates.between(before.result(), after.result());
-      tool.printUtf8(TopText.of(after.result(), rates, ALL) + "\n");
-      tool.flush();
+      context.printUtf8(TopText.of(after.result(), rates, ALL) + "\n");
+      context.flush();
       before = after;
     }
   }
 
-  private Integer live(Main tool) throws ControlException, InterruptedException {
+  private Integer live(CliContext context) throws ControlException, InterruptedException {
     try (Screen screen = Screen.open(System.out, System.in)) {
-      Answer before = look(tool);
+      Answer before = look(context);
       Rates rates = Rates.between(before.result(), before.result());
       while (true) {
         int lines = screen.lines();
@@ -109,16 +98,17 @@ final class TopCommand implements Callable<Integer> {
         if (screen.isLeft(interval.toMillis())) {
           return before.exit();
         }
-        Answer after = look(tool);
+        Answer after = look(context);
         rates = Rates.between(before.result(), after.result());
         before = after;
       }
     } catch (IOException e) {
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: Cannot control the terminal, so printing one report instead: "
                   + e.getMessage());
-      return once(tool);
+      return once(context);
     }
   }
 }

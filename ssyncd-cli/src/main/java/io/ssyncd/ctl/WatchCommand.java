@@ -5,14 +5,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code watch}. */
 @Command(
@@ -31,7 +28,7 @@ import picocli.CommandLine.ParentCommand;
       "stopped; 75 the output fell behind, or the daemon closed the connection to",
       "admit a newer client."
     })
-final class WatchCommand implements Callable<Integer> {
+final class WatchCommand extends BaseCommand {
   /** What can happen. */
   enum Op {
     PUT,
@@ -40,7 +37,6 @@ final class WatchCommand implements Callable<Integer> {
     RESTORED
   }
 
-  @ParentCommand private @Nullable Main main;
   @Mixin private Who where = new Who();
 
   @Parameters(
@@ -71,9 +67,8 @@ final class WatchCommand implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("watch");
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("watch");
     where.into(request);
     if (who != null) {
       request.put("who", who);
@@ -82,12 +77,13 @@ final class WatchCommand implements Callable<Integer> {
     operations.forEach(op -> ops.add(op.name().toLowerCase(Locale.ROOT)));
     long[] seen = new long[1];
     try {
-      return tool.ask(
+      return context
+          .send(
               request,
               item -> {
-                tool.saySkipped(item);
+                context.warnIfSecretsSkipped(item);
                 if (item.has("op")) {
-                  print(tool, item);
+                  print(context, item);
                   if (++seen[0] == count) {
                     throw new Enough();
                   }
@@ -99,13 +95,13 @@ final class WatchCommand implements Callable<Integer> {
     }
   }
 
-  private static void print(Main tool, ObjectNode item) {
-    if (tool.json()) {
-      tool.printJson(item.put("version", 1));
+  private static void print(CliContext context, ObjectNode item) {
+    if (context.isJson()) {
+      context.printVersionedJson(item);
     } else {
-      tool.printUtf8(line(item) + "\n");
+      context.printUtf8(line(item) + "\n");
     }
-    tool.flush();
+    context.flush();
   }
 
   static String line(ObjectNode item) {

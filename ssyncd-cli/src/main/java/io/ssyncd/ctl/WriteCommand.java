@@ -3,13 +3,9 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code write}. */
 @Command(
@@ -32,8 +28,7 @@ import picocli.CommandLine.ParentCommand;
       "target is unreachable, or this member is replicating the target Pound's",
       "sessions to the cluster (see --force)."
     })
-final class WriteCommand implements Callable<Integer> {
-  @ParentCommand private @Nullable Main main;
+final class WriteCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
@@ -68,9 +63,8 @@ final class WriteCommand implements Callable<Integer> {
   private boolean force;
 
   @Override
-  public Integer call() throws ControlException {
-    Main tool = Objects.requireNonNull(main);
-    ObjectNode request = Main.request("write");
+  protected int run(CliContext context) throws ControlException {
+    ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (what.equals(KindWord.OrAll.ALL)) {
       // The two that the daemon of any release has; `all` takes along what else this one has.
@@ -81,14 +75,15 @@ final class WriteCommand implements Callable<Integer> {
     }
     ScopeArgument.of(scope, what).ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
-    Answer answer = tool.askPatiently(request, "writing");
-    if (tool.json()) {
-      tool.printJson(answer.result());
+    Answer answer = context.sendLongRunning(request, "writing");
+    if (context.isJson()) {
+      context.printJson(answer.result());
     } else {
-      WriteText.print(answer, kinds, tool);
+      WriteText.print(answer, kinds, context);
     }
     if (answer.result().path("lastKnown").asBoolean() && !lastKnown) {
-      tool.err()
+      context
+          .err()
           .println(
               "ssyncdctl: warning: There is no quorum, so the records come from this member's local"
                   + " replica. To continue without the other member of the pair, restart this"

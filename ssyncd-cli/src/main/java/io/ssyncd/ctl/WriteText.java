@@ -23,12 +23,12 @@ final class WriteText {
 
   private WriteText() {}
 
-  static void print(Answer answer, ArrayNode kinds, Main tool) {
+  static void print(Answer answer, ArrayNode kinds, CliContext context) {
     JsonNode report = answer.result();
-    if (!report.path("dryRun").asBoolean() && !tool.isRead()) {
-      oldLines(report, kinds, answer.exit() == 0).forEach(tool::printOld);
+    if (!report.path("dryRun").asBoolean() && !context.isInteractive()) {
+      oldLines(report, kinds, answer.exit() == 0).forEach(context::printLegacy);
     }
-    report(report).forEach(tool.err()::println);
+    report(report).forEach(context.err()::println);
   }
 
   /** Returns the old tool's line for each kind. */

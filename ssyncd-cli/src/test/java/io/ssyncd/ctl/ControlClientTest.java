@@ -99,6 +99,6 @@ class ControlClientTest {
   private static ControlException failure(Path path) {
     return catchThrowableOfType(
         ControlException.class,
-        () -> ControlClient.ask(path, Main.request("status"), SHORT, item -> {}));
+        () -> ControlClient.ask(path, CliContext.newRequest("status"), SHORT, item -> {}));
   }
 }

@@ -16,7 +16,7 @@ class ImportTextTest {
   void whoStopsAnImportThatWasNotAskedForIsNotKeptWaiting() {
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(said, true, StandardCharsets.UTF_8);
-    try (ImportText text = new ImportText(new Main(out, out, Terminal.own()))) {
+    try (ImportText text = new ImportText(new Main(out, out, Terminal.own()).context())) {
       text.stopped();
     }
     assertThat(said.size()).isZero();
