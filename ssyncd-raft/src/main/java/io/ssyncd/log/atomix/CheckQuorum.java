@@ -34,7 +34,7 @@ final class CheckQuorum {
     this.context = context;
     this.majorityResponds = majorityResponds;
     Duration timeout = context.getElectionTimeout();
-    this.patience = Embedding.requestTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
+    this.patience = RequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
     this.silence = new Silence(patience, timeout, now);
   }
 

@@ -37,7 +37,6 @@ final class Embedding {
   private static final Logger log = LoggerFactory.getLogger(Embedding.class);
 
   private static final int SERVICE_THREADS = 2;
-  private static final Duration LEAST_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration TAKEOVER_MEMORY = Duration.ofSeconds(7);
   private static final Duration OBSERVE = Duration.ofMillis(50);
 
@@ -102,7 +101,7 @@ final class Embedding {
             new RaftServerCommunicator(
                 LogFiles.PREFIX,
                 WireFormat.serializer(),
-                new RaftMessaging(around.transport(), requestTimeout(config.electionTimeout()))),
+                new RaftMessaging(around.transport(), RequestTimeout.forElectionTimeout(config.electionTimeout()))),
             around.local(),
             around.heard(),
             around.guards().syncer());
@@ -112,7 +111,7 @@ final class Embedding {
             MemberId.from(config.member()),
             membership,
             protocol,
-            files.storage(tuning),
+            files.storage(tuning.segmentBytes()),
             around.type(),
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
@@ -164,12 +163,6 @@ final class Embedding {
             .add("take snapshots", snapshots::tick)
             .add("apply membership changes", reconfiguration::tick)
             .add("record acknowledged entries", this::note);
-  }
-
-  /** A member that is silent for longer counts as failed; Atomix would wait up to 5 s. */
-  static Duration requestTimeout(Duration electionTimeout) {
-    Duration twice = electionTimeout.multipliedBy(2);
-    return twice.compareTo(LEAST_TIMEOUT) < 0 ? LEAST_TIMEOUT : twice;
   }
 
   /** Looks after itself from here on; takes part if it has a place in its cluster. */

@@ -26,7 +26,7 @@ final class Handover {
    * Embedding#requestTimeout}, or the leader would step down for one that has given up.
    */
   static Duration patience(Duration electionTimeout) {
-    return Embedding.requestTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
+    return RequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
   }
 
   /**

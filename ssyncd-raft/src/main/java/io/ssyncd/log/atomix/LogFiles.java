@@ -111,12 +111,12 @@ final class LogFiles {
     return last;
   }
 
-  RaftStorage storage(AtomixTuning tuning) {
+  RaftStorage storage(int segmentBytes) {
     return RaftStorage.builder()
         .withPrefix(PREFIX)
         .withDirectory(directory.toFile())
         .withStorageLevel(StorageLevel.MAPPED)
-        .withMaxSegmentSize(tuning.segmentBytes())
+        .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
         // Atomix' own snapshots only when the disk is all but full: see ServerContext.
         .withDynamicCompaction(true)

@@ -121,7 +121,7 @@ final class BareServer implements AutoCloseable {
     Membership membership = new Membership(config);
     HeardTimes heard = new HeardTimes(heardClock::get);
     GuardedProtocol guards = new GuardedProtocol(protocol(), new LocalServer(), heard, syncer);
-    storage = files.storage(AtomixLogTest.SMALL);
+    storage = files.storage(AtomixLogTest.SMALL.segmentBytes());
     type = new TableType(new Replica(machine, new AppliedIndex(Runnable::run), membership, halt));
     context =
         new ServerContext(

@@ -39,7 +39,7 @@ class HandoverTest {
   void aLeaderWaitsLessThanItsHeir() {
     for (int millis : new int[] {1, 500, 1_500, 20_000}) {
       Duration election = Duration.ofMillis(millis);
-      assertThat(Handover.patience(election)).isLessThan(Embedding.requestTimeout(election));
+      assertThat(Handover.patience(election)).isLessThan(RequestTimeout.forElectionTimeout(election));
     }
   }
 

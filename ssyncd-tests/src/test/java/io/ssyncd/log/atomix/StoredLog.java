@@ -47,7 +47,7 @@ record StoredLog(LogConfig config) {
   /** Applies the entries after the table's index, and returns the table's digest after each. */
   List<String> replay(SessionTable table) {
     List<String> digests = new ArrayList<>();
-    try (RaftLog log = new LogFiles(config).storage(AtomixTuning.defaults()).openLog();
+    try (RaftLog log = new LogFiles(config).storage(AtomixTuning.defaults().segmentBytes()).openLog();
         RaftLogReader reader = log.openReader(1, JournalReader.Mode.ALL)) {
       while (reader.hasNext()) {
         Indexed<RaftLogEntry> next = reader.next();
