@@ -3,21 +3,17 @@ package io.ssyncd.node;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogFigures;
-import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.Role;
-import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.diff.TableDiffs;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
-import io.ssyncd.node.lifecycle.NodeEnd;
+import io.ssyncd.node.lifecycle.NodeLifecycle;
 import io.ssyncd.node.lifecycle.NodeParts;
-import io.ssyncd.node.lifecycle.NodeTicks;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
@@ -42,11 +38,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A cluster node: the table, the log that replicates it, and the local ends that feed it and are
@@ -55,8 +48,6 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 public final class SyncNode implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
-
   private final NodeConfig config;
   private final NodeTuning tuning;
   private final ReplicatedLog raft;
@@ -65,12 +56,9 @@ public final class SyncNode implements AutoCloseable {
   private final VipWatch.Host host;
   private final ClusterServices services;
   private final SessionTable table;
-  private final CompletableFuture<String> halted = new CompletableFuture<>();
-  private final AtomicBoolean started = new AtomicBoolean();
-  private final AtomicBoolean closed = new AtomicBoolean();
+  private final NodeLifecycle lifecycle;
   private final List<NodeChange.Listener> listeners = new CopyOnWriteArrayList<>();
   private final List<StatusPart> beside = new CopyOnWriteArrayList<>();
-  private volatile @Nullable NodeParts parts;
 
   /**
    * A node that is not started yet.
@@ -112,6 +100,7 @@ public final class SyncNode implements AutoCloseable {
     this.table = new SessionTable(this.services.all());
     this.tuning = tuning;
     this.host = host;
+    this.lifecycle = new NodeLifecycle(config);
   }
 
   /**
@@ -120,36 +109,11 @@ public final class SyncNode implements AutoCloseable {
    * @throws LogRefusedException if the directory, the address or the cluster do not allow it
    */
   public void start() throws LogRefusedException {
-    if (!started.compareAndSet(false, true)) {
-      throw new IllegalStateException("This SyncNode has already been started.");
-    }
-    DataDirectory directory =
-        DataDirectory.open(
-            config.dataDirectory(),
-            config.log().cluster(),
-            config.name(),
-            config.log().pairing().filter(LogConfig.Pairing::alone).isPresent());
-    NodeParts made =
-        new NodeParts(
-            config,
-            tuning,
-            raft,
-            table,
-            services,
-            endpoints,
-            host,
-            directory,
-            new NodeParts.Audience(listeners, beside));
-    parts = made;
-    try {
-      made.ticks.begin();
-      raft.start(table, new Listener(made.ticks));
-    } catch (LogRefusedException | RuntimeException e) {
-      parts = null;
-      new NodeEnd(made).end();
-      throw e;
-    }
-    made.ticks.joined();
+    NodeParts.Audience audience = new NodeParts.Audience(listeners, beside);
+    lifecycle.start(
+        directory ->
+            new NodeParts(
+                config, tuning, raft, table, services, endpoints, host, directory, audience));
   }
 
   /** Hears of the node's first state and of every change, if called before {@link #start}. */
@@ -257,8 +221,7 @@ public final class SyncNode implements AutoCloseable {
    *     UnknownFarmException} if it stops or clears a farm that nobody knows
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    NodeParts now = running();
-    return now.farms.check(operation).thenCompose(done -> now.commands.execute(operation));
+    return running().operatorCommands.execute(operation);
   }
 
   /**
@@ -271,13 +234,7 @@ public final class SyncNode implements AutoCloseable {
    *     with an {@link java.io.IOException} if the cluster was cleared but a table could not be
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    NodeParts now = running();
-    if (!config.witness() && !now.clears.isReady()) {
-      return CompletableFuture.failedFuture(
-          new LogUnavailableException(
-              "This member has not caught up with the cluster since it started. Retry shortly."));
-    }
-    return execute(new Entry.Operation.Clear(kind, scope)).thenCompose(done -> now.clears.latest());
+    return running().operatorCommands.clear(kind, scope);
   }
 
   /**
@@ -444,11 +401,7 @@ public final class SyncNode implements AutoCloseable {
    *     {@link IllegalArgumentException} if it cannot lead
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    NodeParts now = running();
-    CompletableFuture<Void> delay = now.transferDelay.before(member);
-    return delay.isDone()
-        ? now.transfers.to(member)
-        : delay.thenCompose(over -> now.transfers.to(member));
+    return running().leadershipControl.transferTo(member);
   }
 
   /**
@@ -483,14 +436,7 @@ public final class SyncNode implements AutoCloseable {
    * @throws IOException if it could not be kept; nothing has changed then
    */
   public void takeOutOfService(boolean out) throws IOException {
-    NodeParts now = running();
-    if (config.witness()) {
-      throw new IllegalArgumentException(
-          "A witness serves no clients, so it has no maintenance mode.");
-    }
-    now.outOfService.set(out);
-    log.info("{} is {} maintenance mode.", config.name(), out ? "now in" : "not in");
-    now.ticks.serviceChanged();
+    running().leadershipControl.setMaintenanceMode(out);
   }
 
   /**
@@ -510,7 +456,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Completes with the reason when the node has halted and cannot go on in this process. */
   public CompletableFuture<String> halted() {
-    return halted.copy();
+    return lifecycle.haltReason();
   }
 
   /**
@@ -519,24 +465,11 @@ public final class SyncNode implements AutoCloseable {
    */
   @Override
   public void close() {
-    NodeParts now = parts;
-    if (!closed.compareAndSet(false, true) || now == null) {
-      return;
-    }
-    NodeEnd end = new NodeEnd(now);
-    end.quiet();
-    end.handOverVip();
-    raft.close();
-    end.end();
-    log.info("Member {} has stopped.", config.name());
+    lifecycle.close();
   }
 
   private NodeParts running() {
-    NodeParts now = parts;
-    if (now == null) {
-      throw new IllegalStateException("This SyncNode has not been started.");
-    }
-    return now;
+    return lifecycle.requireStarted();
   }
 
   /** Whether clears are carried out here already, for tests. */
@@ -547,30 +480,5 @@ public final class SyncNode implements AutoCloseable {
   /** What was ingested, for tests. */
   IngestCounters ingested() {
     return running().leaderTerms.ingested();
-  }
-
-  /** Hears the log. */
-  private final class Listener implements LogListener {
-    private final NodeTicks to;
-
-    Listener(NodeTicks to) {
-      this.to = to;
-    }
-
-    @Override
-    public void roleChanged(Role role, long term) {
-      to.roleChanged(role, term);
-    }
-
-    @Override
-    public void leaderChanged(@Nullable String leader, long term) {
-      log.debug("The leader of term {} is {}.", term, leader == null ? "unknown" : leader);
-    }
-
-    @Override
-    public void halted(String reason) {
-      to.halted(reason);
-      halted.complete(reason);
-    }
   }
 }

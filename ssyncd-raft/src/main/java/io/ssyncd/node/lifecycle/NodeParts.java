@@ -14,6 +14,7 @@ import io.ssyncd.node.admin.Commands;
 import io.ssyncd.node.admin.Imports;
 import io.ssyncd.node.admin.KnownFarms;
 import io.ssyncd.node.admin.LocalClears;
+import io.ssyncd.node.admin.OperatorCommands;
 import io.ssyncd.node.admin.OperatorWrites;
 import io.ssyncd.node.admin.PurgedFiles;
 import io.ssyncd.node.admin.Purges;
@@ -106,7 +107,7 @@ public final class NodeParts {
   public final Digests digests;
   public final Snapshots snapshots;
   public final Transfers transfers;
-  public final TransferDelay transferDelay;
+  public final LeadershipControl leadershipControl;
   final VipLeadershipFollower vipFollower;
   final LeadershipReturn leadershipReturn;
   final StallWatch stallWatch;
@@ -114,8 +115,7 @@ public final class NodeParts {
   public final LeaderTermParts leaderTerms;
   public final Imports imports;
   final Proposer proposer;
-  public final Commands commands;
-  public final KnownFarms farms;
+  public final OperatorCommands operatorCommands;
   public final LocalClears clears;
   final PurgedFiles purgedFiles;
   public final Purges purges;
@@ -233,8 +233,11 @@ public final class NodeParts {
             traffic::vip,
             new ClusterContents(table, freshness, clears::isReady),
             members);
-    this.transferDelay =
+    TransferDelay transferDelay =
         new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
+    this.leadershipControl =
+        new LeadershipControl(
+            config, transferDelay, transfers, outOfService, this::maintenanceModeSet);
     this.unwritten = new UnwrittenRecords(config, table, feeds);
     this.readiness =
         new ReadinessMonitor(
@@ -299,8 +302,9 @@ public final class NodeParts {
             config.log().electionTimeout().multipliedBy(ELECTIONS_WITHOUT_QUORUM),
             audience.listeners());
     this.lease = new LeaseKeeper(raft, loop, config.log().electionTimeout());
-    this.commands = new Commands(proposer, table, tuning.commandMost());
-    this.farms = new KnownFarms(config, feeds::configured, raft, table);
+    Commands commands = new Commands(proposer, table, tuning.commandMost());
+    KnownFarms farms = new KnownFarms(config, feeds::configured, raft, table);
+    this.operatorCommands = new OperatorCommands(config, farms, commands, clears);
     this.diffs =
         new TableDiffs(
             raft, table, config.name(), mark -> proposer.propose(mark, tuning.commandMost()));
@@ -384,6 +388,10 @@ public final class NodeParts {
 
   private void stateChanged() {
     ticks.stateChanged();
+  }
+
+  private void maintenanceModeSet() {
+    ticks.serviceChanged();
   }
 
   private void lastKnownWritten() {

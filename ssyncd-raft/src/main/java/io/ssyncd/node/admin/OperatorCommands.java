@@ -1,0 +1,46 @@
+package io.ssyncd.node.admin;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Validates an operator's command, commits it, and waits for its effect on this host.
+ *
+ * <p>Thread-safe. Results are returned as futures.
+ */
+public final class OperatorCommands {
+  private final NodeConfig config;
+  private final KnownFarms farms;
+  private final Commands commands;
+  private final LocalClears clears;
+
+  public OperatorCommands(
+      NodeConfig config, KnownFarms farms, Commands commands, LocalClears clears) {
+    this.config = config;
+    this.farms = farms;
+    this.commands = commands;
+    this.clears = clears;
+  }
+
+  /** See {@link SyncNode#execute}. */
+  public CompletableFuture<Void> execute(Entry.Operation operation) {
+    return farms.check(operation).thenCompose(checked -> commands.execute(operation));
+  }
+
+  /** See {@link SyncNode#clear}. */
+  public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
+    if (!config.witness() && !clears.isReady()) {
+      return CompletableFuture.failedFuture(
+          new LogUnavailableException(
+              "This member has not caught up with the cluster since it started. Retry shortly."));
+    }
+    return execute(new Entry.Operation.Clear(kind, scope)).thenCompose(applied -> clears.latest());
+  }
+}

@@ -1,0 +1,60 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.base.OutOfService;
+import io.ssyncd.node.leader.TransferDelay;
+import io.ssyncd.node.leader.Transfers;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out an operator's requests to move leadership: a planned handover and maintenance mode.
+ *
+ * <p>Any thread may call it. The node's thread performs the resulting leadership transfer.
+ */
+public final class LeadershipControl {
+  /** Operators see and configure these messages under the name of the public class. */
+  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
+
+  private final NodeConfig config;
+  private final TransferDelay transferDelay;
+  private final Transfers transfers;
+  private final OutOfService maintenanceMode;
+  private final Runnable onMaintenanceModeSet;
+
+  LeadershipControl(
+      NodeConfig config,
+      TransferDelay transferDelay,
+      Transfers transfers,
+      OutOfService maintenanceMode,
+      Runnable onMaintenanceModeSet) {
+    this.config = config;
+    this.transferDelay = transferDelay;
+    this.transfers = transfers;
+    this.maintenanceMode = maintenanceMode;
+    this.onMaintenanceModeSet = onMaintenanceModeSet;
+  }
+
+  /** See {@link SyncNode#transfer}. The transfer starts when {@link TransferDelay} allows it. */
+  public CompletableFuture<Void> transferTo(@Nullable String member) {
+    CompletableFuture<Void> delay = transferDelay.before(member);
+    return delay.isDone()
+        ? transfers.to(member)
+        : delay.thenCompose(elapsed -> transfers.to(member));
+  }
+
+  /** See {@link SyncNode#takeOutOfService}. Blocks while the setting is written to disk. */
+  public void setMaintenanceMode(boolean enabled) throws IOException {
+    if (config.witness()) {
+      throw new IllegalArgumentException(
+          "A witness serves no clients, so it has no maintenance mode.");
+    }
+    maintenanceMode.set(enabled);
+    log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");
+    onMaintenanceModeSet.run();
+  }
+}

@@ -1,0 +1,124 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogListener;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.base.DataDirectory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts a node once, gives access to its {@link NodeParts}, and stops it once. The parts stay
+ * accessible after {@link #close}, so that the last status can still be read.
+ *
+ * <p>Thread-safe. {@link #start} and {@link #close} block the calling thread.
+ */
+public final class NodeLifecycle {
+  /** Operators see and configure these messages under the name of the public class. */
+  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
+
+  /** Assembles the node's parts once its data directory is open. */
+  @FunctionalInterface
+  public interface PartsFactory {
+    NodeParts create(DataDirectory directory);
+  }
+
+  private final NodeConfig config;
+  private final CompletableFuture<String> haltReason = new CompletableFuture<>();
+  private final AtomicBoolean started = new AtomicBoolean();
+  private final AtomicBoolean closed = new AtomicBoolean();
+
+  /** Null before the start and after a failed start. */
+  private volatile @Nullable NodeParts parts;
+
+  public NodeLifecycle(NodeConfig config) {
+    this.config = config;
+  }
+
+  /** See {@link SyncNode#start}. If the Raft log does not start, the parts are closed again. */
+  public void start(PartsFactory factory) throws LogRefusedException {
+    if (!started.compareAndSet(false, true)) {
+      throw new IllegalStateException("This SyncNode has already been started.");
+    }
+    DataDirectory directory =
+        DataDirectory.open(
+            config.dataDirectory(),
+            config.log().cluster(),
+            config.name(),
+            config.log().pairing().filter(LogConfig.Pairing::alone).isPresent());
+    NodeParts created = factory.create(directory);
+    parts = created;
+    try {
+      created.ticks.begin();
+      created.raft.start(created.table, new RaftEventForwarder(created.ticks));
+    } catch (LogRefusedException | RuntimeException e) {
+      parts = null;
+      new NodeEnd(created).end();
+      throw e;
+    }
+    created.ticks.joined();
+  }
+
+  /**
+   * Returns the parts of the started node.
+   *
+   * @throws IllegalStateException if the node has not been started or its start failed
+   */
+  public NodeParts requireStarted() {
+    NodeParts current = parts;
+    if (current == null) {
+      throw new IllegalStateException("This SyncNode has not been started.");
+    }
+    return current;
+  }
+
+  /** See {@link SyncNode#halted}. */
+  public CompletableFuture<String> haltReason() {
+    return haltReason.copy();
+  }
+
+  /** See {@link SyncNode#close}. Only the first call has an effect. */
+  public void close() {
+    NodeParts current = parts;
+    if (!closed.compareAndSet(false, true) || current == null) {
+      return;
+    }
+    NodeEnd shutdown = new NodeEnd(current);
+    shutdown.quiet();
+    shutdown.handOverVip();
+    current.raft.close();
+    shutdown.end();
+    log.info("Member {} has stopped.", config.name());
+  }
+
+  /** Passes role changes and halts to the node. The Raft log calls it on its own thread. */
+  private final class RaftEventForwarder implements LogListener {
+    private final NodeTicks ticks;
+
+    RaftEventForwarder(NodeTicks ticks) {
+      this.ticks = ticks;
+    }
+
+    @Override
+    public void roleChanged(Role role, long term) {
+      ticks.roleChanged(role, term);
+    }
+
+    @Override
+    public void leaderChanged(@Nullable String leader, long term) {
+      log.debug("The leader of term {} is {}.", term, leader == null ? "unknown" : leader);
+    }
+
+    @Override
+    public void halted(String reason) {
+      ticks.halted(reason);
+      haltReason.complete(reason);
+    }
+  }
+}
