@@ -124,7 +124,8 @@ public final class LocalClears implements TableListener {
       List<SessionKey> its = keys.getOrDefault(local.feed().kind(), List.of());
       var unused =
           local
-              .run(endpoint -> endpoint.forget(its))
+              .writer()
+              .submit(endpoint -> endpoint.forget(its))
               .whenComplete((gone, error) -> done(local, error));
     }
   }
@@ -137,7 +138,8 @@ public final class LocalClears implements TableListener {
       if (scope == null || local.feed().covers(scope)) {
         parts.add(
             local
-                .run(endpoint -> endpoint.clear(scopes))
+                .writer()
+                .submit(endpoint -> endpoint.clear(scopes))
                 .whenComplete((lost, error) -> done(local, error)));
       }
     }

@@ -14,6 +14,7 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.Task;
 import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.Feeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.session.Kind;
@@ -135,7 +136,7 @@ public final class OperatorWrites {
             held ->
                 held.equals(scope)
                     || held.kind() != scope.kind()
-                        && targets.stream().anyMatch(target -> target.writes(held)));
+                        && targets.stream().anyMatch(target -> target.sink().accepts(held)));
   }
 
   /** Whether all was wanted that a promotion writes: of a part nobody can say that it will do. */
@@ -154,7 +155,7 @@ public final class OperatorWrites {
 
   private static boolean collects(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
-        && local.ingesting()
+        && local.source().isIngesting()
         && !request.force()
         && !request.dryRun();
   }
@@ -218,7 +219,7 @@ public final class OperatorWrites {
             request.dryRun(),
             request.force(),
             fence);
-    Task<List<ScopeReport>> write = local.write(order, LocalFeed.For.OPERATOR);
+    Task<List<ScopeReport>> write = local.writer().write(order, FeedWriter.Purpose.OPERATOR);
     try {
       draft.add(write.result().get());
       return true;

@@ -77,7 +77,7 @@ public final class FeedReadiness {
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
       return setup.configured() ? refused : refused.asDeliberate();
     }
-    boolean connected = local.isConnected();
+    boolean connected = local.source().isConnected();
     observe(setup, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = deliberateAbsence(setup);
@@ -120,7 +120,7 @@ public final class FeedReadiness {
   }
 
   private void observe(Setup setup, boolean connected, long nowNanos) {
-    long seen = local.traffic();
+    long seen = local.source().clientChangeCount();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -129,7 +129,7 @@ public final class FeedReadiness {
     failed = !connected && (failed || (wasConnected && (setup.leads() || !ledWhileConnected)));
     ledWhileConnected = connected && (ledWhileConnected || setup.leads());
     wasConnected = connected;
-    writtenAsLeader = setup.leads() && (writtenAsLeader || local.ingesting());
+    writtenAsLeader = setup.leads() && (writtenAsLeader || local.source().isIngesting());
     if (!connected || setup.leads() || setup.holdsVip() || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
@@ -157,7 +157,7 @@ public final class FeedReadiness {
             || ranOnStandby
             || (setup.keptCurrent() && (setup.vipFollowsLeader() || setup.marker().isSet()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.isAway()
+    return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
@@ -167,10 +167,10 @@ public final class FeedReadiness {
 
   /** Judges a proxy whose endpoint predates {@link io.ssyncd.node.Endpoint#readiness}. */
   private Readiness releasedProxyRules() {
-    if (local.isDeaf()) {
+    if (local.source().sendsNoEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.isAway()) {
+    if (local.source().isUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.unprepared();
@@ -208,7 +208,7 @@ public final class FeedReadiness {
               "standby sync is off, so records are restored only during a failover",
               records);
     }
-    if (local.isUnwritten() && !backlog.isWriting()) {
+    if (local.sink().isUnwritten() && !backlog.isWriting()) {
       backlog.lostContents();
     } else if (setup.leads() && !local.health().isUnfinished()) {
       backlog.upToDate();

@@ -196,7 +196,10 @@ public final class Feeds implements HostRecords {
   /** What is still to be written on this host, by feed, in words; null if nothing is. */
   public @Nullable String unfinished() {
     List<String> all =
-        shown.stream().map(local -> local.unfinished(table)).filter(Objects::nonNull).toList();
+        shown.stream()
+            .map(local -> local.sink().describeMissingRecords(table))
+            .filter(Objects::nonNull)
+            .toList();
     int more = all.size() - MAX_NAMED;
     String named = all.stream().limit(MAX_NAMED).collect(Collectors.joining("; "));
     return all.isEmpty() ? null : more > 0 ? named + "; and " + more + " more" : named;
@@ -282,7 +285,7 @@ public final class Feeds implements HostRecords {
   private boolean isTakenIn(Scope scope) {
     return shown.stream()
         .filter(local -> written.contains(local.feed().kind()))
-        .anyMatch(local -> !local.feed().covers(scope) && local.writes(scope));
+        .anyMatch(local -> !local.feed().covers(scope) && local.sink().accepts(scope));
   }
 
   /**
@@ -294,15 +297,17 @@ public final class Feeds implements HostRecords {
     listener.closing(local);
     CompletableFuture<Void> done = new CompletableFuture<>();
     closing.put(local.feed(), done);
-    local.close(
-        () -> {
-          done.complete(null);
-          loop.execute(
-              () -> {
-                closing.remove(local.feed());
-                reconcile();
-              });
-        });
+    local
+        .writer()
+        .close(
+            () -> {
+              done.complete(null);
+              loop.execute(
+                  () -> {
+                    closing.remove(local.feed());
+                    reconcile();
+                  });
+            });
   }
 
   /**

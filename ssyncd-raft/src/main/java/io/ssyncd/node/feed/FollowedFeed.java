@@ -128,8 +128,11 @@ final class FollowedFeed {
     }
     wholeNanos = scopes.isEmpty() ? System.nanoTime() : wholeNanos;
     Task<List<ScopeReport>> now =
-        local.write(
-            new WriteOrder(table, scopes, false, serving, fence, true), LocalFeed.For.FOLLOWER);
+        local
+            .writer()
+            .write(
+                new WriteOrder(table, scopes, false, serving, fence, true),
+                FeedWriter.Purpose.STANDBY_SYNC);
     write = now;
     return now;
   }

@@ -77,10 +77,12 @@ public final class FollowerTraffic {
   private Seen look(LocalFeed local) {
     // A proxy with standby mode is written while it has traffic, so only client events count.
     boolean standby = local.standby().isSupported();
-    long events = standby ? local.traffic() : local.events();
+    long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     Seen before = seen.get(local.feed());
     Seen now = new Seen(events, 0);
-    if (before != null && events > before.events() && (standby || !local.writtenWithin(window))) {
+    if (before != null
+        && events > before.events()
+        && (standby || !local.writer().wroteWithin(window))) {
       now = new Seen(events, before.windows() + 1);
     }
     seen.put(local.feed(), now);

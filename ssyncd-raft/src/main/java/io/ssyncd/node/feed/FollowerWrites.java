@@ -148,7 +148,7 @@ public final class FollowerWrites implements TableListener {
       if (why != null) {
         local.health().forget(SinkState.FAILED); // not tried for now; not-kept-current says why
       }
-      feed.emptied(local.emptied(), now);
+      feed.emptied(local.sink().pollEmptiedScopes(), now);
       if (why == null && feed.isDue(now) && budget.isFree(now)) {
         write(feed, serving != null);
       }
@@ -171,7 +171,7 @@ public final class FollowerWrites implements TableListener {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
-    boolean busy = feed.busy(feed.local().traffic(), nowNanos, QUIET);
+    boolean busy = feed.busy(feed.local().source().clientChangeCount(), nowNanos, QUIET);
     VipWatch where = vip.get();
     if (where.holds()) {
       return "this host holds the VIP";
@@ -213,7 +213,7 @@ public final class FollowerWrites implements TableListener {
     Fence(FollowedFeed feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.before = feed.local().traffic();
+      this.before = feed.local().source().clientChangeCount();
     }
 
     @Override
@@ -229,7 +229,7 @@ public final class FollowerWrites implements TableListener {
     }
 
     private boolean hasTraffic() {
-      return feed.feed().kind().isProxy() && feed.local().traffic() != before;
+      return feed.feed().kind().isProxy() && feed.local().source().clientChangeCount() != before;
     }
   }
 
@@ -246,7 +246,7 @@ public final class FollowerWrites implements TableListener {
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
       // Whoever leads: what this node writes when it is elected begins with what is noted here.
-      feeds.all().forEach(local -> local.changed(mutations));
+      feeds.all().forEach(local -> local.sink().recordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !followed.isEmpty()) {
       Set<Scope> touched = touched(mutations);
@@ -255,7 +255,9 @@ public final class FollowerWrites implements TableListener {
           .forEach(
               each -> {
                 Set<Scope> its =
-                    touched.stream().filter(each.local()::writes).collect(Collectors.toSet());
+                    touched.stream()
+                        .filter(each.local().sink()::accepts)
+                        .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   each.changed(its);
                 }
@@ -276,7 +278,7 @@ public final class FollowerWrites implements TableListener {
   }
 
   private void compareAll() {
-    feeds.all().forEach(local -> local.changed(List.of()));
+    feeds.all().forEach(local -> local.sink().recordsChanged(List.of()));
     followed.values().forEach(each -> each.changed(Set.of()));
   }
 

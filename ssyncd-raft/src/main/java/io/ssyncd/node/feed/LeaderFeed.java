@@ -155,7 +155,9 @@ public final class LeaderFeed {
     }
     phase = Phase.WRITING;
     Task<List<ScopeReport>> now =
-        local.write(WriteOrder.ofPromotion(toWrite, leaderTerm), LocalFeed.For.PROMOTION);
+        local
+            .writer()
+            .write(WriteOrder.ofPromotion(toWrite, leaderTerm), FeedWriter.Purpose.PROMOTION);
     write = now;
     var unused =
         now.result().whenComplete((reports, error) -> loop.execute(() -> wrote(now, reports)));
@@ -201,7 +203,7 @@ public final class LeaderFeed {
     if (phase != Phase.WRITTEN || telling || !timesAreOurs()) {
       return;
     }
-    if (local.startSource(intake)) {
+    if (local.source().start(intake)) {
       phase = Phase.INGESTING;
     } else {
       again();
@@ -228,7 +230,7 @@ public final class LeaderFeed {
   /** Silences the source for a while; what it has said goes on its way. */
   void pause() {
     if (phase == Phase.INGESTING) {
-      local.stopSource();
+      local.source().stop();
       phase = Phase.WRITTEN;
     }
   }
@@ -236,7 +238,7 @@ public final class LeaderFeed {
   /** Changes were dropped, and there is room again. */
   void resync() {
     if (phase == Phase.INGESTING) {
-      local.resync();
+      local.source().resync();
     }
   }
 
@@ -246,7 +248,7 @@ public final class LeaderFeed {
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }
-    local.stopSource();
+    local.source().stop();
     local.backlog().lostContents();
     phase = Phase.RETRYING;
     Duration pause = replacements.pause(System.nanoTime());
@@ -269,7 +271,7 @@ public final class LeaderFeed {
    */
   CompletableFuture<Void> stop() {
     if (phase == Phase.INGESTING) {
-      local.stopSource();
+      local.source().stop();
     }
     phase = Phase.STOPPED;
     ingest.remove(intake);

@@ -60,7 +60,7 @@ final class MergedWrites {
       Backoff retry,
       BooleanSupplier filled) {
     this.local = local;
-    this.throttle = new MergeThrottle(local.traffic(), System.nanoTime());
+    this.throttle = new MergeThrottle(local.source().clientChangeCount(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
@@ -82,7 +82,7 @@ final class MergedWrites {
   /** Queues those of the records that belong into this sink. */
   void add(List<SessionRecord> merged) {
     for (SessionRecord record : merged) {
-      if (local.writes(record.key().scope())) {
+      if (local.sink().accepts(record.key().scope())) {
         pending.add(record.key());
       }
     }
@@ -107,7 +107,8 @@ final class MergedWrites {
     pending = new HashSet<>();
     var unused =
         local
-            .run(end -> write(end.sink(), keys))
+            .writer()
+            .submit(end -> write(end.sink(), keys))
             .whenComplete((took, error) -> loop.execute(() -> ended(keys, took, error)));
   }
 
@@ -116,7 +117,7 @@ final class MergedWrites {
     return local.feed().kind().isProxy()
         && !local.standby().isVipKnown()
         && !isFull()
-        && !throttle.allowsWrite(local.traffic(), System.nanoTime());
+        && !throttle.allowsWrite(local.source().clientChangeCount(), System.nanoTime());
   }
 
   private void poll() {

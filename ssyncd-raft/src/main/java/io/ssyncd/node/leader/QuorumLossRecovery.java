@@ -298,7 +298,8 @@ public final class QuorumLossRecovery {
    * it holds, which is no small thing for one that serves.
    */
   private void writeWhatIsLacking() {
-    List<LocalFeed> lacking = feeds.open(kinds).stream().filter(LocalFeed::lacksWrite).toList();
+    List<LocalFeed> lacking =
+        feeds.open(kinds).stream().filter(local -> local.sink().needsWrite()).toList();
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;

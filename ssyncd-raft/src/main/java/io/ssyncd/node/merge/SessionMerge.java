@@ -95,7 +95,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   // ---- the node's thread ----
 
   public void opened(LocalFeed local) {
-    if (local.ask(end -> end.source().supportsStandby(), false)) {
+    if (local.source().supportsStandby()) {
       FeedQueue queue = new FeedQueue(local, table, readsLabels, this::collected);
       String name = local.feed().toString();
       forwarders.put(

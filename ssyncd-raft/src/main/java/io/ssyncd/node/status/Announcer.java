@@ -157,7 +157,7 @@ public final class Announcer {
   private SortedMap<String, Bytes> maintenance() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     for (LocalFeed local : feeds.all()) {
-      if (local.ingesting()) {
+      if (local.source().isIngesting()) {
         local
             .ask(Endpoint::maintenance, Optional.<Bytes>empty())
             .ifPresent(what -> maintenance.put(local.feed().name(), what));

@@ -148,7 +148,9 @@ public final class ReadinessMonitor {
               inputs.vip().get().holds(),
               inputs.marker());
       Readiness own =
-          local.readiness().evaluate(setup, inputs.table(), local.records(counts), nowNanos);
+          local
+              .readiness()
+              .evaluate(setup, inputs.table(), local.sink().countAccepted(counts), nowNanos);
       subjects.put(Subjects.of(feed), own.worse(missingParts(local)));
     }
   }

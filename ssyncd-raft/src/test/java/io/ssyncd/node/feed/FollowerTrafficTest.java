@@ -57,7 +57,7 @@ class FollowerTrafficTest {
     pound.gate = new CountDownLatch(1);
     WriteOrder order =
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
-    Task<?> write = feed.write(order, LocalFeed.For.OPERATOR);
+    Task<?> write = feed.writer().write(order, FeedWriter.Purpose.OPERATOR);
     for (int i = 0; i < 20; i++) {
       window(true);
       assertThat(traffic.warning()).isNull();

@@ -125,14 +125,15 @@ class LocalFeedTest {
     assertThat(warnings()).containsExactly("sink-failed");
     feed.health().forget(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
-    assertThat(feed.lacksWrite()).isTrue();
+    assertThat(feed.sink().needsWrite()).isTrue();
   }
 
-  private Task<List<ScopeReport>> write(LocalFeed to, WriteOrder.Fence fence, LocalFeed.For whom) {
-    return to.write(new WriteOrder(table, Set.of(), false, false, fence), whom);
+  private Task<List<ScopeReport>> write(
+      LocalFeed to, WriteOrder.Fence fence, FeedWriter.Purpose whom) {
+    return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), whom);
   }
 
-  private Task<List<ScopeReport>> write(LocalFeed.For whom) {
+  private Task<List<ScopeReport>> write(FeedWriter.Purpose whom) {
     return write(feed, WriteOrder.Fence.NONE, whom);
   }
 
@@ -145,8 +146,8 @@ class LocalFeedTest {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
-    Task<?> operators = write(LocalFeed.For.OPERATOR);
-    Task<?> promotions = write(LocalFeed.For.PROMOTION);
+    Task<?> operators = write(FeedWriter.Purpose.OPERATOR);
+    Task<?> promotions = write(FeedWriter.Purpose.PROMOTION);
     assertThat(state()).isEqualTo("WRITING");
     pound.midGate = second;
     pound.gate = null;
@@ -163,7 +164,7 @@ class LocalFeedTest {
   /** Of a follower's it was not: it was tried again and again, and nobody heard of it. */
   @ParameterizedTest
   @EnumSource
-  void aWriteThatTakesTooLongIsAFailureForWhomeverItIs(LocalFeed.For whom) {
+  void aWriteThatTakesTooLongIsAFailureForWhomeverItIs(FeedWriter.Purpose whom) {
     LocalFeed hasty =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
@@ -175,12 +176,12 @@ class LocalFeedTest {
     assertThat(hasty.status().sink().lastError()).contains("timed out");
     assertThat(hasty.warnings())
         .extracting(Warning::code)
-        .isEqualTo(whom == LocalFeed.For.OPERATOR ? List.of() : List.of("sink-failed"));
+        .isEqualTo(whom == FeedWriter.Purpose.OPERATOR ? List.of() : List.of("sink-failed"));
   }
 
   @Test
   void whatAFenceEndedIsNoFailureOfTheSink() {
-    for (LocalFeed.For whom : LocalFeed.For.values()) {
+    for (FeedWriter.Purpose whom : FeedWriter.Purpose.values()) {
       assertThat(write(feed, () -> false, whom).result())
           .failsWithin(PATIENCE)
           .withThrowableOfType(ExecutionException.class)
@@ -193,9 +194,10 @@ class LocalFeedTest {
   /** It is tried again once there is a majority; what an operator writes meanwhile counts. */
   @Test
   void afterAPromotionsWriteWasFencedTheNextOneSaysHowTheSinkStands() {
-    assertThat(write(feed, () -> false, LocalFeed.For.PROMOTION).result()).failsWithin(PATIENCE);
+    assertThat(write(feed, () -> false, FeedWriter.Purpose.PROMOTION).result())
+        .failsWithin(PATIENCE);
     assertThat(state()).isEqualTo("IDLE");
-    assertThat(write(LocalFeed.For.OPERATOR).result()).succeedsWithin(PATIENCE);
+    assertThat(write(FeedWriter.Purpose.OPERATOR).result()).succeedsWithin(PATIENCE);
     assertThat(state()).isEqualTo("VERIFIED");
   }
 
@@ -210,8 +212,8 @@ class LocalFeedTest {
       LocalFeed first = failing(F1);
       LocalFeed second = failing(Feed.RECENT);
       for (int i = 0; i < 3; i++) {
-        assertThat(first.emptied()).isEmpty();
-        assertThat(second.emptied()).isEmpty();
+        assertThat(first.sink().pollEmptiedScopes()).isEmpty();
+        assertThat(second.sink().pollEmptiedScopes()).isEmpty();
       }
       assertThat(said.list)
           .extracting(ILoggingEvent::getFormattedMessage)

@@ -1,0 +1,115 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.table.TableView;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reports which replicated records belong in a feed's sink and which of them it lacks. {@link
+ * FeedWriter} does the writing.
+ *
+ * <p>Thread-safe; no method blocks.
+ */
+public final class FeedSink {
+  private final Feed feed;
+  private final GuardedEndpoint endpoint;
+  private final SinkHealth health;
+  private final Backlog backlog;
+
+  FeedSink(Feed feed, GuardedEndpoint endpoint, SinkHealth health, Backlog backlog) {
+    this.feed = feed;
+    this.endpoint = endpoint;
+    this.health = health;
+    this.backlog = backlog;
+  }
+
+  /**
+   * Notifies the sink and the backlog that a log entry was applied.
+   *
+   * @param mutations the entry's changes; empty if any record may have changed
+   */
+  void recordsChanged(List<Mutation> mutations) {
+    endpoint.invoke(end -> end.sink().changed(mutations));
+    long puts = 0;
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put && belongsToFeed(put.session().key())) {
+        puts++;
+      }
+    }
+    backlog.changed(puts);
+  }
+
+  private boolean belongsToFeed(SessionKey key) {
+    return key.kind() == feed.kind()
+        && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
+  }
+
+  /** Returns whether the scope belongs to the feed, or the endpoint converts its records. */
+  public boolean accepts(Scope scope) {
+    return feed.covers(scope) || endpoint.test(end -> end.takesIn(scope));
+  }
+
+  /** Returns how many of the counted records belong in this sink. */
+  public long countAccepted(Map<Scope, Integer> counts) {
+    return counts.entrySet().stream()
+        .filter(each -> accepts(each.getKey()))
+        .mapToLong(Map.Entry::getValue)
+        .sum();
+  }
+
+  /**
+   * Returns the scopes whose records another program has removed, as a firewall reload does with
+   * kernel tables. If there are any, the backlog treats the sink's contents as lost.
+   */
+  Set<Scope> pollEmptiedScopes() {
+    Set<Scope> emptied = endpoint.query(end -> end.sink().emptied(), Set.of());
+    if (!emptied.isEmpty()) {
+      backlog.lostContents();
+    }
+    return emptied;
+  }
+
+  /** See {@link io.ssyncd.node.SessionSink#isUnwritten}. */
+  boolean isUnwritten() {
+    return endpoint.test(end -> end.sink().isUnwritten());
+  }
+
+  /**
+   * Returns whether the sink was never written, its last write did not finish, or its process was
+   * replaced since. A write counts as finished even if records were refused or failed verification.
+   */
+  public boolean needsWrite() {
+    NodeStatus.SinkStatus now = health.status();
+    return endpoint.isOpen()
+        && (now.lastWrite() == null || now.lastError() != null || isUnwritten());
+  }
+
+  /**
+   * Describes how many records are missing, or returns null unless a write is running or failed.
+   */
+  @Nullable String describeMissingRecords(TableView table) {
+    if (!health.isUnfinished()) {
+      return null;
+    }
+    long all = countAccepted(table.counts());
+    OptionalLong left = endpoint.query(end -> end.sink().left(), OptionalLong.empty());
+    String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
+    return feed + " is missing " + count + " records";
+  }
+
+  /** Clears the reported problems of earlier writes that no longer apply. */
+  void clearResolvedProblems(TableView table, long nowNanos) {
+    if (isUnwritten()) {
+      health.forget(SinkState.PARTIAL);
+    }
+    health.review(table, nowNanos, report -> endpoint.test(end -> end.sink().isOver(report)));
+  }
+}

@@ -1,0 +1,114 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Intake;
+import io.ssyncd.node.SessionSource;
+import io.ssyncd.session.Feed;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts and stops the ingest of a feed's local changes, and reports the state of its source.
+ *
+ * <p>Only the node's thread starts and stops the source. The queries are safe on any thread and
+ * never block.
+ */
+public final class FeedSource {
+  private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
+
+  /** The time after opening during which the first connection may still be in progress. */
+  private static final Duration CONNECT_GRACE = Duration.ofSeconds(20);
+
+  private static final SessionSource.SourceStatus DISCONNECTED =
+      new SessionSource.SourceStatus(/* connected= */ false, 0, 0, List.of());
+
+  private final Feed feed;
+  private final GuardedEndpoint endpoint;
+  private final Standby standby;
+  private final SinkHealth health;
+  private final long openedNanos = System.nanoTime();
+  private volatile boolean ingesting;
+
+  FeedSource(Feed feed, GuardedEndpoint endpoint, Standby standby, SinkHealth health) {
+    this.feed = feed;
+    this.endpoint = endpoint;
+    this.standby = standby;
+    this.health = health;
+  }
+
+  /** Starts ingesting into {@code intake}. On failure it logs the error and returns false. */
+  boolean start(Intake intake) {
+    try {
+      standby.ingestStarted();
+      endpoint.require().source().start(intake);
+      ingesting = true;
+    } catch (IOException | RuntimeException e) {
+      log.error(
+          "{}: The daemon could not start reading local changes, so they are not replicated.",
+          feed,
+          e);
+      health.failed(this, "the daemon could not start reading local changes: " + e);
+      stop();
+    }
+    return ingesting;
+  }
+
+  /** Stops ingesting. Changes that the source has already reported are still proposed. */
+  void stop() {
+    ingesting = false;
+    standby.ingestStopped();
+  }
+
+  /** Makes the source report again the local records that the replicated state lacks. */
+  void resync() {
+    log.info("{}: Comparing the local records with the replicated state again.", feed);
+    endpoint.invoke(end -> end.source().resync());
+  }
+
+  public boolean isIngesting() {
+    return ingesting;
+  }
+
+  /** See {@link SessionSource#supportsStandby}. */
+  public boolean supportsStandby() {
+    return endpoint.test(end -> end.source().supportsStandby());
+  }
+
+  SessionSource.SourceStatus status() {
+    return endpoint.query(end -> end.source().status(), DISCONNECTED);
+  }
+
+  boolean isConnected() {
+    return status().connected();
+  }
+
+  /**
+   * Returns whether the source's process is known to be unreachable. A first connection that is
+   * still in progress raises no warning and does not count, so it moves neither leadership nor the
+   * VIP.
+   */
+  boolean isUnreachable() {
+    SessionSource.SourceStatus now = status();
+    return !now.connected()
+        && (!endpoint.isOpen()
+            || !now.warnings().isEmpty()
+            || System.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
+  }
+
+  /** See {@link SessionSource#isDeaf}. */
+  boolean sendsNoEvents() {
+    return endpoint.test(end -> end.source().isDeaf());
+  }
+
+  /** Returns the number of changes that the source has seen, whatever caused them. */
+  long eventCount() {
+    return status().events();
+  }
+
+  /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
+  long clientChangeCount() {
+    return endpoint.query(end -> end.source().traffic(), 0L);
+  }
+}

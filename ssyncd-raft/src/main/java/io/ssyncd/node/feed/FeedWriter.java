@@ -1,0 +1,189 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.Cause;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.Task;
+import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.session.Feed;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs all blocking operations on a feed's sink, one at a time and in the order of submission, and
+ * records the outcome of each write in {@link SinkHealth} and {@link Backlog}.
+ *
+ * <p>Any thread may submit work. It runs on the feed's own thread, {@code ssyncd-write-KIND-NAME}.
+ */
+public final class FeedWriter {
+  private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
+
+  /** Why a sink is written. This determines how an unfinished write is reported. */
+  public enum Purpose {
+    /** The write is retried until it succeeds or the term ends. */
+    PROMOTION,
+    /** The write is retried. It has not failed if an election or client traffic stopped it. */
+    STANDBY_SYNC,
+    /** The operator receives the result, and the write is not retried. */
+    OPERATOR
+  }
+
+  /** A short operation on the process or the kernel tables behind a sink. It may block. */
+  @FunctionalInterface
+  public interface Operation<T> {
+    T apply(Endpoint endpoint) throws IOException, InterruptedException;
+  }
+
+  private final Feed feed;
+  private final GuardedEndpoint endpoint;
+  private final FeedSink sink;
+  private final SinkHealth health;
+  private final Backlog backlog;
+  private final NodeLoop timer;
+  private final Duration timeout;
+  private final TaskQueue tasks;
+
+  /**
+   * @param timer enforces the timeout
+   * @param timeout a write is interrupted after this time, which includes its wait in the queue
+   */
+  FeedWriter(
+      Feed feed,
+      GuardedEndpoint endpoint,
+      FeedSink sink,
+      SinkHealth health,
+      Backlog backlog,
+      NodeLoop timer,
+      Duration timeout) {
+    this.feed = feed;
+    this.endpoint = endpoint;
+    this.sink = sink;
+    this.health = health;
+    this.backlog = backlog;
+    this.timer = timer;
+    this.timeout = timeout;
+    this.tasks =
+        new TaskQueue(feed.toString(), "ssyncd-write-" + feed.kind().word() + "-" + feed.name());
+  }
+
+  /**
+   * Queues a write. The sink's health is updated before any caller sees the result. Nothing is
+   * written once the order's fence no longer holds.
+   */
+  public Task<List<ScopeReport>> write(WriteOrder order, Purpose purpose) {
+    Task<List<ScopeReport>> write = Task.of(() -> writeNow(order));
+    NodeLoop.Timer deadline =
+        timer.schedule(
+            timeout, () -> write.expire("the write timed out after " + timeout.toSeconds() + " s"));
+    if (purpose == Purpose.PROMOTION) {
+      health.writing(write);
+    }
+    return tasks.submit(
+        write.first(
+            (reports, error) -> {
+              deadline.cancel();
+              if (reports == null) {
+                recordUnfinishedWrite(write, order, purpose, Cause.of(error));
+              } else if (write.isCalledOff()) {
+                log.info(
+                    "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
+                        + " completed anyway.",
+                    feed);
+              } else if (!order.dryRun()) {
+                boolean allScopes = order.scopes().isEmpty() || feed.kind().isProxy();
+                health.written(write, reports, allScopes);
+              }
+            }));
+  }
+
+  private List<ScopeReport> writeNow(WriteOrder order)
+      throws IOException, InterruptedException, FencedException {
+    Endpoint end = endpoint.require();
+    if (!order.fence().holds()) {
+      throw new FencedException(feed + ": no records were written because " + order.fence().why());
+    }
+    // A dry run and an operator's write of selected scopes do not clear the backlog.
+    if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
+      return List.copyOf(end.sink().write(order));
+    }
+    if (sink.isUnwritten()) {
+      backlog.lostContents();
+    }
+    Backlog.Write write = backlog.started(System.nanoTime());
+    try {
+      List<ScopeReport> reports = List.copyOf(end.sink().write(order));
+      long records = reports.stream().mapToLong(ScopeReport::applied).sum();
+      backlog.succeeded(write, records, System.nanoTime());
+      return reports;
+    } finally {
+      backlog.ended();
+    }
+  }
+
+  /** The error of a cancelled write states its progress. A later write restores the remainder. */
+  private void recordUnfinishedWrite(
+      Task<?> write, WriteOrder order, Purpose purpose, Throwable error) {
+    String text = Cause.text(error);
+    boolean cancelled = error instanceof FencedException || error instanceof InterruptedException;
+    if (cancelled) {
+      String reason = order.fence().holds() ? "the write was cancelled" : order.fence().why();
+      log.info("{}: Restoring records stopped early because {}. Details: {}", feed, reason, text);
+    } else if (isInternalError(error)) {
+      endpoint.logInternalError(error);
+    } else if (health.isNews(text)) {
+      log.info("{}: The replicated records could not be restored on this host: {}", feed, text);
+    }
+    if (order.dryRun() || (cancelled && purpose == Purpose.STANDBY_SYNC)) {
+      return;
+    }
+    if (cancelled || purpose == Purpose.OPERATOR) {
+      health.endedEarly(write, text);
+    } else {
+      health.failed(write, text);
+    }
+  }
+
+  /** An unreachable process, a timeout and a full queue are the expected failures. */
+  private static boolean isInternalError(Throwable error) {
+    return !(error instanceof IOException
+        || error instanceof TimeoutException
+        || error instanceof RejectedExecutionException);
+  }
+
+  /** Queues an operation behind the pending writes. */
+  public <T> CompletableFuture<T> submit(Operation<T> operation) {
+    return tasks.submit(Task.brief(() -> operation.apply(endpoint.require()))).result();
+  }
+
+  /** Returns whether a write is in progress or finished within the given time. */
+  boolean wroteWithin(Duration time) {
+    Instant last = health.status().lastWrite();
+    return tasks.isBusy() || (last != null && last.plus(time).isAfter(Instant.now()));
+  }
+
+  /**
+   * Stops all writes, closes the endpoint and then calls {@code onClosed}. The endpoint is closed
+   * on the feed's thread, because closing waits for the process behind it.
+   */
+  void close(Runnable onClosed) {
+    tasks.close(
+        () -> {
+          endpoint.invoke(
+              end -> {
+                end.close();
+                log.info("Replication of {} has stopped on this member.", feed);
+              });
+          onClosed.run();
+        });
+  }
+}

@@ -1,0 +1,51 @@
+package io.ssyncd.node.feed;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.session.Feed;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class GuardedEndpointTest {
+  private final Endpoint endpoint = new ScriptedEndpoint(Feed.RECENT);
+  private final GuardedEndpoint open = new GuardedEndpoint(Feed.RECENT, endpoint);
+  private final List<Endpoint> invoked = new ArrayList<>();
+
+  @Test
+  void passesCallsToAnOpenEndpoint() throws IOException {
+    open.invoke(invoked::add);
+
+    assertThat(invoked).containsExactly(endpoint);
+    assertThat(open.require()).isSameAs(endpoint);
+    assertThat(open.query(end -> "result", "fallback")).isEqualTo("result");
+    assertThat(open.test(end -> true)).isTrue();
+  }
+
+  @Test
+  void returnsTheFallbackIfTheEndpointIsMissing() {
+    GuardedEndpoint missing = new GuardedEndpoint(Feed.RECENT, null);
+    missing.invoke(invoked::add);
+
+    assertThat(invoked).isEmpty();
+    assertThat(missing.query(end -> "result", "fallback")).isEqualTo("fallback");
+    assertThat(missing.test(end -> true)).isFalse();
+    assertThatIOException().isThrownBy(missing::require).withMessageContaining("cannot be started");
+  }
+
+  @Test
+  void returnsTheFallbackIfAPlugInFailsToLink() {
+    String result =
+        open.query(
+            end -> {
+              throw new NoSuchMethodError("built against another release");
+            },
+            "fallback");
+
+    assertThat(result).isEqualTo("fallback");
+  }
+}
