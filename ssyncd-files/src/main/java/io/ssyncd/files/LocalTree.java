@@ -59,12 +59,8 @@ public interface LocalTree extends AutoCloseable {
   /** The live tree, for who asks in between: whether a scan is due stays as it is. */
   Manifest read() throws IOException, RefusedException;
 
-  /**
-   * The live tree; reads the files that have changed.
-   *
-   * @param all reads every file again, whatever its times say
-   */
-  Manifest scan(boolean all) throws IOException, RefusedException;
+  /** Scans the live directory and returns its manifest. */
+  Manifest scan(ScanDepth depth) throws IOException, RefusedException;
 
   /**
    * The live tree, or another, made ready for others: its contents are kept, and its check is run.
@@ -76,7 +72,7 @@ public interface LocalTree extends AutoCloseable {
 
   /** The same of what the last scan found, if no change has been told since; never by force. */
   default Manifest collectScanned(Manifest before) throws IOException, RefusedException {
-    return collect(before, false);
+    return collect(before, /* force= */ false);
   }
 
   /**
@@ -124,7 +120,7 @@ public interface LocalTree extends AutoCloseable {
 
   /** Merges a staged version into the live directory. */
   default boolean switchTo(long version, Manifest next) throws IOException {
-    return switchTo(version, next, Displaced.Cause.CONFLICT, false);
+    return switchTo(version, next, Displaced.Cause.CONFLICT, /* preserveBase= */ false);
   }
 
   /**

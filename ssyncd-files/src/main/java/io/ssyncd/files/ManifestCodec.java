@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 
 /**
  * Manifests as bytes: the same ones for equal trees, on every host. Big-endian, text as {@link
@@ -40,18 +41,19 @@ public final class ManifestCodec {
   /** Its bytes. */
   public static byte[] encode(Manifest manifest) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    write(manifest, true, bytes);
+    write(manifest, TreeEntry::modifiedMs, bytes);
     return bytes.toByteArray();
   }
 
   /** What makes trees equal: all but the times at which files were changed. */
   public static Hash digest(Manifest manifest) {
     MessageDigest digest = Hash.digest();
-    write(manifest, false, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
+    write(manifest, entry -> 0, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
     return new Hash(Bytes.of(digest.digest()));
   }
 
-  private static void write(Manifest manifest, boolean times, OutputStream to) {
+  private static void write(
+      Manifest manifest, ToLongFunction<TreeEntry> modifiedMs, OutputStream to) {
     DataOutputStream out = new DataOutputStream(new BufferedOutputStream(to));
     try {
       out.writeByte(VERSION);
@@ -62,7 +64,7 @@ public final class ManifestCodec {
         out.writeShort(entry.mode());
         out.writeUTF(entry.owner());
         out.writeUTF(entry.group());
-        out.writeLong(times ? entry.modifiedMs() : 0);
+        out.writeLong(modifiedMs.applyAsLong(entry));
         if (entry.hash() != null) {
           out.writeLong(entry.size());
           out.write(entry.hash().bytes().toArray());

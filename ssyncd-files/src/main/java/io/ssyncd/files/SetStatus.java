@@ -37,5 +37,17 @@ public record SetStatus(
       @Nullable Hash digest,
       boolean equal,
       long readMs,
-      String text) {}
+      String text) {
+    /** Returns the status of a member that has not reported on this file set. */
+    public static MemberTree unreported(String name, boolean reachable) {
+      return new MemberTree(
+          name,
+          reachable,
+          0,
+          null,
+          /* equal= */ false,
+          0,
+          "the member has not reported the state of this file set");
+    }
+  }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Hash;
+import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -55,7 +56,7 @@ final class Answers {
         }
         case VERIFY -> {
           long before = System.currentTimeMillis();
-          set.execute(() -> set.look(true));
+          set.execute(() -> set.look(ScanDepth.ALL_FILES));
           yield CompletableFuture.completedFuture(
               ByteBuffer.allocate(Long.BYTES).putLong(before).array());
         }

@@ -5,6 +5,7 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.SetVersion;
 import io.ssyncd.files.Withheld;
 import io.ssyncd.log.concurrent.Threads;
@@ -105,10 +106,10 @@ final class LocalSet implements AutoCloseable {
   /** See {@link MemberSteps#lastKnown}; who asks next is told the result. On the set's thread. */
   SetVersion lastKnown() throws IOException, RefusedException {
     SetVersion written = steps.lastKnown();
-    look(false);
+    look(ScanDepth.CHANGED_FILES);
     compare();
     if (whole && digest != null) {
-      edits.look(true, digest);
+      edits.look(whole, digest);
     }
     copies.update();
     tell();
@@ -237,7 +238,7 @@ final class LocalSet implements AutoCloseable {
         copies.update();
         aside = tree.aside();
         if (looked != tree.live() || tree.isDue()) {
-          look(false);
+          look(ScanDepth.CHANGED_FILES);
         }
         if (!compared) {
           compare();
@@ -288,12 +289,8 @@ final class LocalSet implements AutoCloseable {
     observeNanos = began + OBSERVE_SHARE * (System.nanoTime() - began);
   }
 
-  /**
-   * Reads the tree.
-   *
-   * @param all every file again, and what is found is kept for other members to see
-   */
-  void look(boolean all) {
+  /** Scans the directory. A scan of all files also stores its result for other members to read. */
+  void look(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
     looked = tree.live(); // if it fails, the tree says when it is due again
@@ -302,10 +299,10 @@ final class LocalSet implements AutoCloseable {
     compared = false;
     setup = setup.at(tree.set().path());
     try {
-      Manifest seen = tree.scan(all);
+      Manifest seen = tree.scan(depth);
       shared.counters().add("scans", 1);
       shared.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
-      if (all) {
+      if (depth == ScanDepth.ALL_FILES) {
         steps.verify();
         read = shared.contents().keep(name, "read", () -> seen);
         readMs = now;
@@ -320,7 +317,7 @@ final class LocalSet implements AutoCloseable {
                   ? "the files cannot be read: "
                   : "edits cannot be published: ")
               + Shared.reason(e);
-      if (all) { // who waits for it is told why
+      if (depth == ScanDepth.ALL_FILES) { // who waits for it is told why
         read = null;
         readMs = now;
       }
@@ -353,7 +350,7 @@ final class LocalSet implements AutoCloseable {
   private MemberState blank() {
     return new MemberState(
         0,
-        false,
+        /* whole= */ false,
         null,
         null,
         0,

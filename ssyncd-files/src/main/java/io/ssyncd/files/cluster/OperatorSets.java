@@ -72,14 +72,7 @@ abstract class OperatorSets implements FileSets {
   private static SetStatus.MemberTree tree(
       ClusterLink.Member member, @Nullable MemberState its, long current) {
     if (its == null) {
-      return new SetStatus.MemberTree(
-          member.name(),
-          member.reachable(),
-          0,
-          null,
-          false,
-          0,
-          "the member has not reported the state of this file set");
+      return SetStatus.MemberTree.unreported(member.name(), member.reachable());
     }
     boolean holds = its.whole() && its.live() == current;
     boolean equal = holds && its.reloaded().is(current, Progress.State.READY);

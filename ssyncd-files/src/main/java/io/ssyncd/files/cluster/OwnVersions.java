@@ -41,10 +41,10 @@ final class OwnVersions {
   }
 
   /** Must precede the proposal. One that is not of the live directory replaces an equal one. */
-  void proposing(long after, Hash manifest, boolean live) throws IOException {
+  void proposing(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(memory.proposals());
     all.removeIf(each -> each.after() == after && each.manifest().equals(manifest));
-    if (live) {
+    if (source == ProposalSource.LIVE_DIRECTORY) {
       all.add(new Proposal(after, tree.live(), manifest));
     }
     memory.proposals(all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));

@@ -76,6 +76,11 @@ final class Peers {
     }
   }
 
+  /** Polls every reachable balancer, even if its state seems unchanged. */
+  void pollAll() {
+    poll(/* urgent= */ true);
+  }
+
   private void ask(String member, Bytes notice) {
     var unused = fetch(member, notice).whenComplete((done, error) -> asked.remove(member));
   }

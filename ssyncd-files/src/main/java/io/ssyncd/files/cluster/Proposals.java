@@ -15,8 +15,7 @@ import java.util.Set;
 final class Proposals {
   private final String self;
 
-  /** Of each, whether it is the live tree. */
-  private final Map<Proposal, Boolean> all = new HashMap<>();
+  private final Map<Proposal, ProposalSource> all = new HashMap<>();
 
   /** Of edits that were undone here since: the log may yet commit one, once it has a majority. */
   private final Set<Proposal> withdrawn = new HashSet<>();
@@ -29,21 +28,21 @@ final class Proposals {
   }
 
   /**
-   * Remembers one. Those that another version has come before will be none.
+   * Records a proposal, replacing an equal one. It forgets proposals that were based on another
+   * version, because they can no longer be committed.
    *
-   * @param after the newest version before it
-   * @param live whether it is the live tree; of two that are alike the second counts
+   * @param after the number of the newest version at the time of the proposal
    */
-  void add(long after, Hash manifest, boolean live) {
+  void add(long after, Hash manifest, ProposalSource source) {
     all.keySet().removeIf(each -> each.after() != after);
-    all.put(new Proposal(after, manifest), live);
+    all.put(new Proposal(after, manifest), source);
     withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
   }
 
   /** What was proposed of the live tree so far is not wanted any more. */
   void withdraw() {
     all.entrySet().stream()
-        .filter(Map.Entry::getValue)
+        .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));
   }
 
@@ -54,17 +53,17 @@ final class Proposals {
 
   /** Whether a version came of the live tree. */
   boolean made(Versions now, SetVersion version) {
-    return cameOf(now, version, true);
+    return cameOf(now, version, ProposalSource.LIVE_DIRECTORY);
   }
 
   /** Whether this host made a version of another directory, or of an older version. */
   boolean broughtIn(Versions now, SetVersion version) {
-    return cameOf(now, version, false);
+    return cameOf(now, version, ProposalSource.IMPORTED);
   }
 
-  private boolean cameOf(Versions now, SetVersion version, boolean live) {
+  private boolean cameOf(Versions now, SetVersion version, ProposalSource source) {
     return all.entrySet().stream()
-        .anyMatch(each -> each.getValue() == live && cameOf(now, version, each.getKey()));
+        .anyMatch(each -> each.getValue() == source && cameOf(now, version, each.getKey()));
   }
 
   private boolean cameOf(Versions now, SetVersion version, Proposal proposal) {

@@ -81,21 +81,22 @@ final class Publishing {
             from.isPresent()
                 ? tree.collect(from.get(), before, force)
                 : tree.collect(before, force);
-    publish(collecting, from.isEmpty(), note, dryRun, done);
+    ProposalSource source =
+        from.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
+    publish(collecting, source, new Options(note, dryRun), done);
   }
 
   /** The same of the edits that the last scan found. */
   void publishScanned(CompletableFuture<SetVersion> done) {
-    publish(tree::collectScanned, true, "", false, done);
+    publish(tree::collectScanned, ProposalSource.LIVE_DIRECTORY, Options.install(""), done);
   }
 
   private void publish(
       Collecting collecting,
-      boolean live,
-      String note,
-      boolean dryRun,
+      ProposalSource source,
+      Options options,
       CompletableFuture<SetVersion> done) {
-    Runnable again = () -> publish(collecting, live, note, dryRun, done);
+    Runnable again = () -> publish(collecting, source, options, done);
     try {
       Versions now = open(again, done);
       if (now == null) {
@@ -111,14 +112,15 @@ final class Publishing {
       Hash manifest = contents.keep(name, "published", () -> collecting.after(before));
       if (current != null
           && held != null
-          && !dryRun
+          && !options.dryRun()
           && held.digest().equals(contents.load(manifest).digest())
-          && (live || held.digest().equals(ManifestCodec.digest(tree.read())))) {
+          && (source == ProposalSource.LIVE_DIRECTORY
+              || held.digest().equals(ManifestCodec.digest(tree.read())))) {
         done.complete(current);
       } else {
-        ownVersions.proposing(now.newest(), manifest, live);
-        proposals.add(now.newest(), manifest, live);
-        propose(now, manifest, note, dryRun, again, done);
+        ownVersions.proposing(now.newest(), manifest, source);
+        proposals.add(now.newest(), manifest, source);
+        propose(now, manifest, options, again, done);
       }
     } catch (RefusedException e) {
       refused(e, done);
@@ -155,9 +157,14 @@ final class Publishing {
                     .bring(name, old.manifest(), named.contents(), old.author(), left -> {});
                 return named;
               });
-      ownVersions.proposing(now.newest(), old.manifest(), false);
-      proposals.add(now.newest(), old.manifest(), false);
-      propose(now, old.manifest(), "restored from version " + old.number(), false, again, done);
+      ownVersions.proposing(now.newest(), old.manifest(), ProposalSource.IMPORTED);
+      proposals.add(now.newest(), old.manifest(), ProposalSource.IMPORTED);
+      propose(
+          now,
+          old.manifest(),
+          Options.install("restored from version " + old.number()),
+          again,
+          done);
     } catch (RefusedException e) {
       refused(e, done);
     } catch (IOException | RuntimeException e) {
@@ -236,15 +243,20 @@ final class Publishing {
   private void propose(
       Versions now,
       Hash manifest,
-      String note,
-      boolean dryRun,
+      Options options,
       Runnable again,
       CompletableFuture<SetVersion> done) {
     long sinceNanos = System.nanoTime();
     proposed++;
     Step.Stage step =
         new Step.Stage(
-            name, now.newest(), manifest, shared.self(), note, tree.set().keep(), dryRun);
+            name,
+            now.newest(),
+            manifest,
+            shared.self(),
+            options.note(),
+            tree.set().keep(),
+            options.dryRun());
     var unused =
         shared
             .link()
@@ -333,5 +345,16 @@ final class Publishing {
   /** Whether nobody waits for anything. */
   boolean isIdle() {
     return proposed == 0 && awaited.isEmpty() && waiting.isEmpty();
+  }
+
+  /**
+   * The options of one proposal.
+   *
+   * @param dryRun whether the members only check the version and never install it
+   */
+  private record Options(String note, boolean dryRun) {
+    static Options install(String note) {
+      return new Options(note, /* dryRun= */ false);
+    }
   }
 }

@@ -57,7 +57,7 @@ final class Readings {
                   + MOST.toSeconds()
                   + " s"));
     }
-    sets.peers().poll(true);
+    sets.peers().pollAll();
     long pause = sets.shared().tuning().tick().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param dryRun whether the newest one is never to go live
  */
 record Versions(List<SetVersion> all, int keep, boolean dryRun) {
-  static final Versions NONE = new Versions(List.of(), 1, false);
+  static final Versions NONE = new Versions(List.of(), 1, /* dryRun= */ false);
 
   Versions {
     all = List.copyOf(all);

@@ -7,6 +7,7 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.files.Withheld;
 import java.io.IOException;
@@ -133,7 +134,7 @@ public final class DiskTree implements LocalTree {
   }
 
   private Snapshot snapshot() throws IOException, RefusedException {
-    return snapshots.now(find(false), marks.live());
+    return snapshots.now(find(ScanDepth.CHANGED_FILES), marks.live());
   }
 
   @Override
@@ -146,10 +147,10 @@ public final class DiskTree implements LocalTree {
     return omitted;
   }
 
-  private Found find(boolean all) throws IOException, RefusedException {
+  private Found find(ScanDepth depth) throws IOException, RefusedException {
     switching.end();
     found = null;
-    Found now = reader.read(all, marks.live().abandoned());
+    Found now = reader.read(depth, marks.live().abandoned());
     found = now;
     switching.observe(now);
     return now;
@@ -158,13 +159,13 @@ public final class DiskTree implements LocalTree {
   @Override
   public void observe() throws IOException, RefusedException {
     if (watch.hasNews() && live() != 0) {
-      switching.observe(reader.read(false, marks.live().abandoned()));
+      switching.observe(reader.read(ScanDepth.CHANGED_FILES, marks.live().abandoned()));
     }
   }
 
   @Override
-  public Manifest scan(boolean all) throws IOException, RefusedException {
-    return snapshots.scan(() -> find(all), marks::live).manifest();
+  public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
+    return snapshots.scan(() -> find(depth), marks::live).manifest();
   }
 
   @Override
@@ -177,7 +178,7 @@ public final class DiskTree implements LocalTree {
   @Override
   public Manifest collectScanned(Manifest before) throws IOException, RefusedException {
     Snapshot last = snapshots.scanned(live());
-    return collectLive(last == null ? snapshot() : last, before, false).manifest();
+    return collectLive(last == null ? snapshot() : last, before, /* force= */ false).manifest();
   }
 
   /** What was found last, if no change has been told since. */
@@ -201,7 +202,9 @@ public final class DiskTree implements LocalTree {
   public Manifest collect(Path from, Manifest before, boolean force)
       throws IOException, RefusedException {
     Manifest next =
-        new TreeReader(from, set.path(), excludes, blobs.pace).read(true, Set.of()).manifest();
+        new TreeReader(from, set.path(), excludes, blobs.pace)
+            .read(ScanDepth.ALL_FILES, Set.of())
+            .manifest();
     if (!force) {
       Collector.checkShrunk(excludes.selected(before), next);
     }
@@ -224,7 +227,7 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public Manifest keepLive() throws IOException, RefusedException {
-    Found now = find(false);
+    Found now = find(ScanDepth.CHANGED_FILES);
     Manifest version = marks.live().manifest();
     new Collector(blobs).keepAgain(set.path(), version, now);
     return version;
@@ -246,7 +249,7 @@ public final class DiskTree implements LocalTree {
     TreeReader.checkNames(selected);
     Found live = current();
     if (live == null) {
-      live = reader.read(false, marks.live().abandoned());
+      live = reader.read(ScanDepth.CHANGED_FILES, marks.live().abandoned());
     }
     live.checkReplaceable();
     switching.observe(live);
@@ -330,7 +333,7 @@ public final class DiskTree implements LocalTree {
     try {
       Found passed = null;
       for (int checks = 0; ; checks++) {
-        Found now = find(false);
+        Found now = find(ScanDepth.CHANGED_FILES);
         now.tolerateStickyBits();
         Snapshot snapshot = snapshots.now(now, marks.live());
         if (!programs.haveCheck()

@@ -102,7 +102,7 @@ final class Switch {
     preserveKnownEdits(there);
     for (String path : List.copyOf(there)) {
       if (isInTheWay(path)) {
-        remove(path, true);
+        remove(path, IfNotEmpty.PRESERVE);
         there.remove(path);
       }
     }
@@ -118,7 +118,7 @@ final class Switch {
     }
     for (String path : there) {
       if (isUnwanted(path)) {
-        remove(path, false);
+        remove(path, IfNotEmpty.ABANDON);
       }
     }
     for (TreeEntry directory : toOpen) {
@@ -170,7 +170,16 @@ final class Switch {
     return false;
   }
 
-  private void remove(String path, boolean inTheWay) throws IOException {
+  /** What to do with a directory that cannot be deleted because it still has contents. */
+  private enum IfNotEmpty {
+    /** Moves it to a conflict copy, because the new version needs its path. */
+    PRESERVE,
+
+    /** Leaves it in place and records it as abandoned. */
+    ABANDON
+  }
+
+  private void remove(String path, IfNotEmpty ifNotEmpty) throws IOException {
     Stat is = stat(path);
     if (is == null) {
       return;
@@ -186,7 +195,7 @@ final class Switch {
       try {
         tree.deleteDirectory(path);
       } catch (DirectoryNotEmptyException e) {
-        if (inTheWay) {
+        if (ifNotEmpty == IfNotEmpty.PRESERVE) {
           moveAside(path);
         } else {
           abandoned.add(path);

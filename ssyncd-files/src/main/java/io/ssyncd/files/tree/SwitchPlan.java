@@ -33,7 +33,7 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
         }
       }
     }
-    return new SwitchPlan(version, Cause.INTERRUPTED, false);
+    return new SwitchPlan(version, Cause.INTERRUPTED, /* preserveBase= */ false);
   }
 
   /** Must precede the journal, whose sync also covers this file's name. */

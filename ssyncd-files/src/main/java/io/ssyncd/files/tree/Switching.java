@@ -6,6 +6,7 @@ import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.files.UndoneChanges;
@@ -121,7 +122,7 @@ final class Switching {
 
   private Found read(Mark next) throws IOException {
     try {
-      return reader.read(false, next.abandoned());
+      return reader.read(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
       throw new IOException(e.getMessage(), e); // the directory is gone
     }

@@ -4,6 +4,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.TreeRules;
@@ -68,13 +69,12 @@ final class TreeReader {
   /**
    * Reads it.
    *
-   * @param all also the files that look as before
    * @param abandoned directories that are none of the tree's while all that is in them is left
    *     alone
    * @throws RefusedException if there is no such directory
    */
-  Found read(boolean all, Set<String> abandoned) throws IOException, RefusedException {
-    if (all) {
+  Found read(ScanDepth depth, Set<String> abandoned) throws IOException, RefusedException {
+    if (depth == ScanDepth.ALL_FILES) {
       known.clear();
     }
     users.clear();

@@ -11,6 +11,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.Merge;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.Withheld;
 import java.io.IOException;
@@ -301,7 +302,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest scan(boolean all) throws RefusedException {
+    public Manifest scan(ScanDepth depth) throws RefusedException {
       synchronized (FakeHost.this) {
         alive();
         edited = false;

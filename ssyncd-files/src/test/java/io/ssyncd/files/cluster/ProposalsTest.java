@@ -14,17 +14,18 @@ class ProposalsTest {
         Versions.NONE.after(new Step.Stage("web", 0, manifest, "a", "", 10, false), 7, 0);
     SetVersion late = now.all().get(0);
     Proposals proposals = new Proposals("a");
-    proposals.add(0, manifest, true);
+    proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
 
     proposals.withdraw();
     proposals.clear();
     assertThat(proposals.isWithdrawn(now, late)).isTrue();
 
-    proposals.add(0, manifest, true);
+    proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
 
-    proposals.add(0, manifest, false); // of another directory, which nobody has undone
+    proposals.add(
+        0, manifest, ProposalSource.IMPORTED); // of another directory, which nobody has undone
     proposals.withdraw();
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
   }

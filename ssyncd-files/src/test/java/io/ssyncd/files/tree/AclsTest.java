@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.Withheld;
 import io.ssyncd.files.Withheld.Cause;
 import java.io.IOException;
@@ -96,7 +97,7 @@ class AclsTest {
     setAcl(one.etc.resolve("keys"), 0700, 5);
     one.write("keys/new", "secret");
 
-    assertThat(one.tree().scan(false)).isEqualTo(first);
+    assertThat(one.tree().scan(ScanDepth.CHANGED_FILES)).isEqualTo(first);
     assertThat(one.tree().withheld()).containsExactly(new Withheld("keys", Cause.ACL));
   }
 
@@ -129,7 +130,7 @@ class AclsTest {
 
     assertThat(key).hasContent("2");
     assertThat(NativeFiles.attribute(key, Acls.ACCESS)).isEqualTo(acl(0600, 4));
-    assertThat(two.tree().scan(false)).isEqualTo(next);
+    assertThat(two.tree().scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
   }
 
   @Test

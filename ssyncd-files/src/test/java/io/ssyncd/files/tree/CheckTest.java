@@ -8,6 +8,7 @@ import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.Withheld;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -50,7 +51,8 @@ class CheckTest {
     Manifest next = one.write("new/a", "1").write("new/deep/b", "1").write("more/c", "1").collect();
     check("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
     two.take(7, next, one);
-    assertThat(ManifestCodec.digest(two.tree().scan(true))).isEqualTo(ManifestCodec.digest(next));
+    assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
+        .isEqualTo(ManifestCodec.digest(next));
   }
 
   @Test
@@ -123,7 +125,8 @@ class CheckTest {
     Manifest edited = two.write("a.cfg", "edited").collect();
     two.tree().stage(9, edited);
     two.tree().acknowledge(9, edited);
-    assertThat(ManifestCodec.digest(two.tree().scan(true))).isEqualTo(ManifestCodec.digest(edited));
+    assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
+        .isEqualTo(ManifestCodec.digest(edited));
     assertThat(two.read("a.cfg")).isEqualTo("edited");
   }
 

@@ -6,6 +6,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
@@ -64,7 +65,7 @@ class ConvergeTest {
   private static Hash digest(TestHost host) throws Exception {
     Excludes excludes = new Excludes(host.set().exclude());
     TreeReader reader = new TreeReader(host.etc, host.etc, excludes, new Pace());
-    return ManifestCodec.digest(reader.read(true, Set.of()).manifest());
+    return ManifestCodec.digest(reader.read(ScanDepth.ALL_FILES, Set.of()).manifest());
   }
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {

@@ -10,6 +10,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.testkit.Command;
@@ -56,11 +57,12 @@ class DiskTreeTest {
   }
 
   private void assertEqual() throws Exception {
-    Manifest there = two.tree().scan(true);
+    Manifest there = two.tree().scan(ScanDepth.ALL_FILES);
     assertThat(there.entries())
         .usingElementComparator((a, b) -> a.matches(b) ? 0 : 1)
-        .isEqualTo(one.tree().scan(true).entries());
-    assertThat(ManifestCodec.digest(there)).isEqualTo(ManifestCodec.digest(one.tree().scan(false)));
+        .isEqualTo(one.tree().scan(ScanDepth.ALL_FILES).entries());
+    assertThat(ManifestCodec.digest(there))
+        .isEqualTo(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)));
   }
 
   @Test
@@ -162,7 +164,8 @@ class DiskTreeTest {
     assertEqual();
 
     two.write("run/new.cfg", "1");
-    assertThat(two.tree().scan(false).byPath()).containsKeys("run", "run/new.cfg");
+    assertThat(two.tree().scan(ScanDepth.CHANGED_FILES).byPath())
+        .containsKeys("run", "run/new.cfg");
   }
 
   /** Whoever may write to a directory in the set could else have root write anywhere. */
@@ -186,11 +189,12 @@ class DiskTreeTest {
     FileTime time = Files.getLastModifiedTime(one.etc.resolve("a"));
     Manifest first = one.collect();
     Files.setLastModifiedTime(one.etc.resolve("a"), FileTime.fromMillis(0));
-    assertThat(ManifestCodec.digest(one.tree().scan(false))).isEqualTo(ManifestCodec.digest(first));
+    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
+        .isEqualTo(ManifestCodec.digest(first));
 
     one.write("a", "two");
     Files.setLastModifiedTime(one.etc.resolve("a"), time);
-    assertThat(ManifestCodec.digest(one.tree().scan(false)))
+    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
         .isNotEqualTo(ManifestCodec.digest(first));
   }
 
@@ -218,11 +222,11 @@ class DiskTreeTest {
 
   /** A scan after which the watch has nothing to tell. */
   private static void scanUntilQuiet(TestHost host) throws Exception {
-    host.tree().scan(false);
+    host.tree().scan(ScanDepth.CHANGED_FILES);
     await("the scan after the watches were set")
         .atMost(30, TimeUnit.SECONDS)
         .until(host.tree()::isDue);
-    host.tree().scan(false);
+    host.tree().scan(ScanDepth.CHANGED_FILES);
   }
 
   /** The kernel tells nothing of what is written through a hard link elsewhere. */
@@ -414,7 +418,7 @@ class DiskTreeTest {
     Path older = two.etc.resolveSibling("older");
     Command.run(List.of("cp", "-a", two.etc.toString(), older.toString())).ok();
     two.take(8, one.write("a", "2").collect(), one);
-    two.tree().scan(false);
+    two.tree().scan(ScanDepth.CHANGED_FILES);
     Files.move(two.etc, two.etc.resolveSibling("bad"));
     assertThat(two.tree().live()).as("somebody is at it").isEqualTo(8);
     Files.move(older, two.etc);

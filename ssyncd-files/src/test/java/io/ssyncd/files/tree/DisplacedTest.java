@@ -9,6 +9,7 @@ import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
+import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -224,7 +225,7 @@ class DisplacedTest {
     Manifest next = one.write("d", "1").collect();
     failAt("rename b", next);
 
-    two.open(Steps.UNHEARD).scan(true);
+    two.open(Steps.UNHEARD).scan(ScanDepth.ALL_FILES);
     assertThat(two.names()).containsExactly("a", "b", "c", "d");
     assertThat(copies())
         .containsExactly("a EMPTIED deleted", "b EMPTIED deleted", "c EMPTIED foreign");

@@ -7,6 +7,7 @@ import io.ssyncd.files.Displaced;
 import io.ssyncd.files.Displaced.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.ScanDepth;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -70,7 +71,7 @@ class SwitchCrashTest {
       assertThatThrownBy(() -> tree.switchTo(7, first, Cause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
-      Manifest found = one.open(Steps.UNHEARD).scan(true);
+      Manifest found = one.open(Steps.UNHEARD).scan(ScanDepth.ALL_FILES);
 
       assertThat(ManifestCodec.digest(found)).isEqualTo(ManifestCodec.digest(first));
     }
@@ -107,12 +108,12 @@ class SwitchCrashTest {
 
       String where = "killed before: " + last;
       tree = two.open(Steps.UNHEARD);
-      Manifest found = tree.scan(true);
+      Manifest found = tree.scan(ScanDepth.ALL_FILES);
       if (tree.live() == 7) { // it had not begun
         assertThat(two.read("a")).as(where).isEqualTo("edited");
         tree.stage(8, next);
         assertThat(tree.switchTo(8, next)).as(where).isTrue();
-        found = tree.scan(true);
+        found = tree.scan(ScanDepth.ALL_FILES);
       }
       assertThat(tree.live()).as(where).isEqualTo(8);
       one.write("gone", "edited").write("own/file", "new");

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.files.EditsRefusedException;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeRules;
 import io.ssyncd.files.Withheld;
 import io.ssyncd.files.Withheld.Cause;
@@ -47,9 +48,9 @@ class WithholdingTest {
     host.take(7, base, other);
     host.close();
     tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
-    tree.scan(false);
+    tree.scan(ScanDepth.CHANGED_FILES);
     pass(SETTLE);
-    tree.scan(false);
+    tree.scan(ScanDepth.CHANGED_FILES);
   }
 
   @AfterEach
@@ -84,7 +85,7 @@ class WithholdingTest {
     awaitEvents();
     pass(SETTLE);
     assertThat(tree.isDue()).isTrue();
-    tree.scan(false);
+    tree.scan(ScanDepth.CHANGED_FILES);
   }
 
   /** Lets the limit pass, with {@code change} as the last of constant changes. */
@@ -95,7 +96,7 @@ class WithholdingTest {
     awaitEvents();
     assertThat(tree.isDue()).isTrue();
     awaitFileTimes();
-    tree.scan(false);
+    tree.scan(ScanDepth.CHANGED_FILES);
     assertThat(tree.isSettled()).isTrue();
     return tree.collectScanned(base);
   }
@@ -134,7 +135,7 @@ class WithholdingTest {
 
     pass(SETTLE);
     assertThat(tree.isDue()).isTrue();
-    assertHas(tree.scan(false), "run/status", "2");
+    assertHas(tree.scan(ScanDepth.CHANGED_FILES), "run/status", "2");
     assertThat(tree.withheld()).isEmpty();
   }
 
@@ -148,7 +149,7 @@ class WithholdingTest {
     awaitEvent("run/status");
 
     assertThat(tree.isDue()).isTrue();
-    tree.scan(false);
+    tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(tree.isSettled()).isTrue();
     assertHas(tree.collectScanned(base), "shop.pem", "new");
@@ -206,7 +207,7 @@ class WithholdingTest {
     }
     pass(LIMIT.dividedBy(2));
     assertThat(tree.isDue()).isTrue();
-    assertHas(tree.scan(false), "a.cfg", "h");
+    assertHas(tree.scan(ScanDepth.CHANGED_FILES), "a.cfg", "h");
     assertThat(tree.withheld()).isEmpty();
   }
 
@@ -218,7 +219,7 @@ class WithholdingTest {
     tree = new DiskTree(host.set(), host.blobs, Steps.UNHEARD, clock::get);
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
-      tree.scan(false);
+      tree.scan(ScanDepth.CHANGED_FILES);
       assertThatThrownBy(tree::reload)
           .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
           .hasMessageContaining(Withheld.describe(List.of(new Withheld("log", Cause.OPEN))));
@@ -245,7 +246,7 @@ class WithholdingTest {
     shell("touch \"$(printf 'caf\\351.html')\" \"$(printf 'a\\033b')\"; echo new > shop.pem");
     shell("ln -s \"$(printf 'caf\\351.html')\" link");
 
-    Manifest next = tree.scan(false);
+    Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
     assertHas(next, "shop.pem", "new\n");
     assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
@@ -263,7 +264,7 @@ class WithholdingTest {
   void reportsContentThatIsNamedLikeVimsTestFile() throws Exception {
     shell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
 
-    Manifest next = tree.scan(false);
+    Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(next.byPath().keySet()).contains("ids").noneMatch(path -> path.contains("4913"));
     assertThat(tree.withheld())
@@ -283,7 +284,7 @@ class WithholdingTest {
     tree.switchTo(8, next);
 
     shell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
-    assertThat(tree.scan(false)).isEqualTo(next);
+    assertThat(tree.scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
     assertThat(tree.withheld()).map(Withheld::path).containsExactly("run/a\\x09b", "run/caf\\xE9");
   }
 
