@@ -112,6 +112,6 @@ public interface DataDriver {
       List<String> obstacles) {
     /** Before the first look. */
     public static final Facts UNKNOWN =
-        new Facts(-1, 0, List.of(), List.of(), false, List.of(), List.of());
+        new Facts(-1, 0, List.of(), List.of(), /* bookmarks= */ false, List.of(), List.of());
   }
 }

@@ -43,6 +43,11 @@ record Catalogue(
    */
   record Copy(
       @Nullable Generation holds, boolean diverged, @Nullable Generation needs, long seenMs) {
+    /** Returns a replica from whose newest generation the live dataset descends. */
+    static Copy notDiverged(@Nullable Generation held, @Nullable Generation needed, long seenMs) {
+      return new Copy(held, /* diverged= */ false, needed, seenMs);
+    }
+
     Stream<Generation> bases() {
       return Stream.concat(Stream.ofNullable(diverged ? null : holds), Stream.ofNullable(needs));
     }
@@ -103,7 +108,7 @@ record Catalogue(
             .findFirst()
             .orElse(null);
     SortedMap<String, Copy> all = new TreeMap<>(copies);
-    all.put(member, new Copy(known, false, offered, nowMs));
+    all.put(member, Copy.notDiverged(known, offered, nowMs));
     return new Catalogue(epoch, live, liveId, origin, generations, all);
   }
 
@@ -115,7 +120,7 @@ record Catalogue(
   /** Live on a member, from a generation: later ones leave the line, and who has them diverged. */
   Catalogue takenOver(long inEpoch, String by, String id, Generation from, long nowMs) {
     SortedMap<String, Copy> all = new TreeMap<>(copies);
-    all.put(live, new Copy(from.isAfter(newest()) ? from : newest(), false, null, nowMs));
+    all.put(live, Copy.notDiverged(from.isAfter(newest()) ? from : newest(), null, nowMs));
     all.remove(by);
     String text =
         "went live from generation "

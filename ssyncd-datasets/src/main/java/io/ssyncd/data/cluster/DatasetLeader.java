@@ -156,7 +156,7 @@ final class DatasetLeader {
     }
     Catalogue next =
         catalogue
-            .with(local.capture(catalogue, mode == SyncMode.FORCED))
+            .with(local.capture(catalogue, mode))
             .retained(cluster.config, cluster.balancers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);
     local.prune(next, next.newest());

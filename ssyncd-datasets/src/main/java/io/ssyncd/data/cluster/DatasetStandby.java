@@ -46,9 +46,7 @@ final class DatasetStandby {
       state.liveEpoch = 0;
       leader.awaitWriters(cluster.link::leads);
     }
-    return catalogue.epoch() == cluster.epoch()
-        ? follower.follow(catalogue, mode == SyncMode.FORCED)
-        : null;
+    return catalogue.epoch() == cluster.epoch() ? follower.follow(catalogue, mode) : null;
   }
 
   /**

@@ -48,12 +48,8 @@ final class Follower {
     }
   }
 
-  /**
-   * Pulls one generation, if there is a later one, and has the log know what is here.
-   *
-   * @param asked by an operator, so also below {@code min-free}
-   */
-  Generation follow(Catalogue catalogue, boolean asked) throws IOException {
+  /** Pulls one newer generation, if there is one, and reports the replica's state to the leader. */
+  Generation follow(Catalogue catalogue, SyncMode mode) throws IOException {
     boolean cleared = false;
     try {
       local.retire(catalogue);
@@ -69,7 +65,7 @@ final class Follower {
         Optional<Offered> offered = leader.offer(holds, begun);
         begun = null;
         if (offered.isPresent()) {
-          if (!asked) {
+          if (mode == SyncMode.ROUTINE) {
             local.requireSpace(catalogue, cluster::isReachable);
           }
           holds = pull(offered.get(), catalogue);
@@ -84,7 +80,8 @@ final class Follower {
     Catalogue now = cluster.started(local.name);
     if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line
       local.prune(now, holds);
-      if (!asked) { // also with nothing to pull: another set may wait for the space
+      if (mode
+          == SyncMode.ROUTINE) { // also with nothing to pull: another set may wait for the space
         local.requireSpace(now, cluster::isReachable);
       }
     }

@@ -54,17 +54,15 @@ final class LocalSet {
   }
 
   /**
-   * The generation that holds the live set as it is: a new one, if it has changed.
-   *
-   * @param exact whether the last seconds count too
+   * Returns the generation that equals the live dataset. It is new only if the data has changed.
    */
-  Generation capture(Catalogue catalogue, boolean exact) throws IOException {
+  Generation capture(Catalogue catalogue, SyncMode mode) throws IOException {
     long nowMs = System.currentTimeMillis();
     List<Snapshot> held = disk.snapshots();
     Generation last = pending(catalogue, held).orElse(catalogue.newest());
     Generation same = new Generation(last.snapshot(), last.takenMs(), nowMs, last.written());
     boolean whole = held.contains(last.snapshot()); // not after a part was renamed or destroyed
-    if (whole && !exact && !disk.mayHaveChanged(last.name())) {
+    if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
     }
     GenerationName next = next(catalogue.epoch(), last.name().number(), held);
@@ -93,9 +91,9 @@ final class LocalSet {
               + " Cause: {}",
           name,
           e.getMessage());
-      return capture(catalogue, true);
+      return capture(catalogue, SyncMode.FORCED);
     }
-    Generation last = capture(catalogue, true);
+    Generation last = capture(catalogue, SyncMode.FORCED);
     disk.shelve(catalogue.epoch());
     return last;
   }

@@ -27,7 +27,7 @@ record SnapshotResult(Generation newest, boolean incomplete) {
       return new SnapshotResult(newest, in.readBoolean());
     } catch (EOFException e) {
       // Release 1.0.0 sends only the generation.
-      return new SnapshotResult(newest, false);
+      return new SnapshotResult(newest, /* incomplete= */ false);
     }
   }
 }

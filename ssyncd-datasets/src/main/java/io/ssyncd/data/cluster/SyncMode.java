@@ -5,6 +5,9 @@ enum SyncMode {
   /** Pauses below {@code data.min-free}. A snapshot may miss the last few seconds of writes. */
   ROUTINE,
 
-  /** Serves an operator's request. It ignores {@code data.min-free} and misses no writes. */
+  /**
+   * Serves an operator's request or a handover. It ignores {@code data.min-free} and misses no
+   * writes.
+   */
   FORCED
 }

@@ -119,7 +119,7 @@ final class BtrfsAside {
       if (!Subvolumes.isSubvolume(top)) {
         all.add(top.toString());
       }
-      remove(top, proof, dryRun, true, all);
+      remove(top, proof, dryRun, /* unlink= */ true, all);
     }
     return all;
   }

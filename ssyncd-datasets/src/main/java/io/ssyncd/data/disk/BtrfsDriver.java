@@ -364,7 +364,7 @@ final class BtrfsDriver implements DataDriver {
         disk.getTotalSpace(),
         aside.names(),
         isLive ? unreplicated() : List.of(),
-        false,
+        /* bookmarks= */ false,
         stray ? List.of(live.toString()) : List.of(),
         obstacles());
   }

@@ -38,8 +38,17 @@ public final class MemberTls {
     this.self = self;
   }
 
-  /** Shakes hands, with any member of this cluster. */
-  Connection open(Socket plain, boolean client) throws IOException {
+  /** Performs the client's TLS handshake. The peer may be any member of this cluster. */
+  Connection openAsClient(Socket plain) throws IOException {
+    return handshake(plain, /* client= */ true);
+  }
+
+  /** Performs the server's TLS handshake. The peer may be any member of this cluster. */
+  Connection openAsServer(Socket plain) throws IOException {
+    return handshake(plain, /* client= */ false);
+  }
+
+  private Connection handshake(Socket plain, boolean client) throws IOException {
     plain.setTcpNoDelay(true);
     plain.setSoTimeout((int) Connection.PROMPT.toMillis());
 

@@ -106,7 +106,7 @@ public final class StreamClient implements AutoCloseable {
     }
     socket.bind(from);
     socket.connect(to, CONNECT_MS);
-    Connection connection = tls.open(socket, true);
+    Connection connection = tls.openAsClient(socket);
     if (!connection.member().equals(member)) {
       throw new IOException(
           "a different member, " + connection.member() + ", responded at that address");

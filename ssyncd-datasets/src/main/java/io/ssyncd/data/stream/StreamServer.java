@@ -120,7 +120,7 @@ public final class StreamServer implements AutoCloseable {
 
   private void serve(Socket socket) {
     try (socket) {
-      Connection connection = tls.open(socket, false);
+      Connection connection = tls.openAsServer(socket);
       open.put(socket, () -> connection.isSilentFor(Connection.SILENCE));
       connection.serve(answers);
     } catch (IOException e) {
