@@ -46,13 +46,21 @@ final class Daemon {
   private @Nullable MetricsServer metrics;
 
   /**
-   * Does not run yet.
+   * Creates the daemon without starting it. When it runs, the process takes the daemon's name, by
+   * which keepalived and scripts detect it.
    *
-   * @param files is shown in the node's status
-   * @param named whether this process gets the daemon's name, by which keepalived and scripts know
-   *     that one runs
+   * @param files contributes warnings to this member's status
    */
-  Daemon(Settings settings, TrustedFiles files, boolean named) {
+  static Daemon create(Settings settings, TrustedFiles files) {
+    return new Daemon(settings, files, /* named= */ true);
+  }
+
+  /** Creates a daemon that leaves the process name unchanged, so that keepalived ignores it. */
+  static Daemon unnamed(Settings settings, TrustedFiles files) {
+    return new Daemon(settings, files, /* named= */ false);
+  }
+
+  private Daemon(Settings settings, TrustedFiles files, boolean named) {
     this.settings = settings;
     this.files = files;
     this.named = named;
@@ -90,7 +98,7 @@ final class Daemon {
         if (!full) {
           break;
         }
-        systemd.tell(() -> new Systemd.Report(true, true, disk.why()));
+        systemd.tell(() -> Systemd.Report.running(disk.why()));
         disk.await(end);
       } while (!end.isDone());
       return end.getNow(Exit.INTERNAL);
@@ -115,7 +123,7 @@ final class Daemon {
       node.show(legacy);
       node.show(control);
       node.show(files);
-      systemd.tell(() -> new Systemd.Report(false, true, "Replaying the Raft log"));
+      systemd.tell(() -> Systemd.Report.starting("Replaying the Raft log"));
       node.start();
       for (ServicePart part : parts.all()) {
         node.show(part);

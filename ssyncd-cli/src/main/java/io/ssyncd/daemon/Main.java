@@ -205,7 +205,7 @@ public final class Main implements Callable<Integer> {
       return Exit.OK;
     }
     return background && !Background.isDaemon()
-        ? background(settings.control().socket(), false)
+        ? background(settings.control().socket(), /* awaitLeadership= */ false)
         : run(settings, file);
   }
 
@@ -217,7 +217,7 @@ public final class Main implements Callable<Integer> {
     SetupCheck setup = new SetupCheck(settings);
     boolean fine = true;
     for (Warning each :
-        warnings(settings, new TrustedFiles(settings, file, true), setup.warnings())) {
+        warnings(settings, TrustedFiles.forConfigCheck(settings, file), setup.warnings())) {
       boolean note = WarningCatalogue.NOT_CHECKED.matches(each);
       say((note ? "note: " : "warning: ") + each.text());
       fine &= note;
@@ -227,9 +227,9 @@ public final class Main implements Callable<Integer> {
     System.out.println(Foreign.shown(setup.summary()));
   }
 
-  private int background(Path socket, boolean master) throws InterruptedException {
+  private int background(Path socket, boolean awaitLeadership) throws InterruptedException {
     String[] args = spec.commandLine().getParseResult().originalArgs().toArray(String[]::new);
-    return new Background(socket, logFile, master, System.err).start(args);
+    return new Background(socket, logFile, awaitLeadership, System.err).start(args);
   }
 
   private static List<Warning> warnings(
@@ -238,7 +238,7 @@ public final class Main implements Callable<Integer> {
   }
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
-    TrustedFiles files = new TrustedFiles(settings, file, false);
+    TrustedFiles files = TrustedFiles.forDaemon(settings, file);
     // A pair without a file derives its addresses from this host's interfaces.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : warnings(settings, files, setup)) {
@@ -248,7 +248,7 @@ public final class Main implements Callable<Integer> {
       }
     }
     try {
-      return new Daemon(settings, files, true).run();
+      return Daemon.create(settings, files).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
       return refused(
           mayPass(e) || mayPass(e.getCause()) || DiskErrors.isCauseOf(e)

@@ -107,7 +107,7 @@ final class Rehearsal {
     Path file = Files.writeString(own.resolve("ssyncd.conf"), config);
     Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
-    daemons.add(new Daemon(settings, new TrustedFiles(settings, file, false), false));
+    daemons.add(Daemon.unnamed(settings, TrustedFiles.forDaemon(settings, file)));
   }
 
   private static int run(Daemon daemon) {

@@ -40,16 +40,29 @@ final class TrustedFiles implements StatusPart {
   private volatile List<Warning> found;
 
   /**
-   * Looks for the first time.
+   * Checks the files for the daemon that runs in this process.
    *
-   * @param config the configuration file; null if there is none
-   * @param check whether this is not the daemon itself: that runs as the user who owns its data
+   * @param config the configuration file, or null if there is none
    */
-  TrustedFiles(Settings settings, @Nullable Path config, boolean check) {
+  static TrustedFiles forDaemon(Settings settings, @Nullable Path config) {
+    return new TrustedFiles(settings, config);
+  }
+
+  /**
+   * Checks the files for {@code --check}, which may run as another user than the daemon. It assumes
+   * that the daemon runs as the owner of the data directory.
+   */
+  static TrustedFiles forConfigCheck(Settings settings, Path config) {
+    Path data = settings.node().dataDirectory();
+    return Files.exists(data)
+        ? new TrustedFiles(settings, config, data)
+        : new TrustedFiles(settings, config);
+  }
+
+  private TrustedFiles(Settings settings, @Nullable Path config, Path... ownedByDaemon) {
     this.settings = settings;
     this.config = config;
-    Path data = settings.node().dataDirectory();
-    this.found = look(check && Files.exists(data) ? new Path[] {data} : new Path[0]);
+    this.found = look(ownedByDaemon);
   }
 
   /** The configuration file; null if there is none. */

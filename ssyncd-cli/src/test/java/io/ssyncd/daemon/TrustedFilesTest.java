@@ -35,8 +35,9 @@ class TrustedFilesTest {
             }
             """
                 .formatted(dir));
-    return new TrustedFiles(SettingsFile.read(file), file, true)
-        .warnings().stream().map(each -> each.code() + " " + each.text()).toList();
+    return TrustedFiles.forConfigCheck(SettingsFile.read(file), file).warnings().stream()
+        .map(each -> each.code() + " " + each.text())
+        .toList();
   }
 
   @Test

@@ -75,8 +75,7 @@ public record Access(String user, Role role) {
    * @throws NotPermittedException if there are secrets that he may not see
    */
   public void requireMayAdd(SyncNode to) throws NotPermittedException {
-    if (new Masked(to::isSecret, SessionJson.on(to), seesSecrets(), false)
-        .withholdsAny(to.table())) {
+    if (Masked.withoutRevealing(to::isSecret, SessionJson.on(to), this).withholdsAny(to.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "
               + SEE_SECRETS

@@ -60,7 +60,7 @@ final class ControlConnection implements Reply, AutoCloseable {
    */
   Optional<byte[]> readRequest(int most) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(most);
-    waiting(true);
+    beginClientWait();
     try {
       while (buffer.hasRemaining()) {
         int before = buffer.position();
@@ -77,7 +77,7 @@ final class ControlConnection implements Reply, AutoCloseable {
         }
       }
     } finally {
-      waiting(false);
+      endClientWait();
       asking = false;
     }
     error(Exit.USAGE, "the request exceeds the limit of " + most + " bytes");
@@ -143,11 +143,11 @@ final class ControlConnection implements Reply, AutoCloseable {
         behind.get(to, offset, part);
         return part;
       }
-      waiting(true);
+      beginClientWait();
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        waiting(false);
+        endClientWait();
       }
     }
   }
@@ -186,16 +186,20 @@ final class ControlConnection implements Reply, AutoCloseable {
     pending.reset();
     try {
       while (out.hasRemaining()) {
-        waiting(true);
+        beginClientWait();
         channel.write(out);
       }
     } finally {
-      waiting(false);
+      endClientWait();
     }
   }
 
-  private void waiting(boolean is) {
-    waitingSince = is ? System.nanoTime() | 1 : 0;
+  private void beginClientWait() {
+    waitingSince = System.nanoTime() | 1; // The value 0 means that no wait is in progress.
+  }
+
+  private void endClientWait() {
+    waitingSince = 0;
   }
 
   /** Whether the client has been waited for too long: for its whole request, or to read on. */

@@ -83,6 +83,11 @@ final class Masked {
     return new Masked(secret, json, access.seesSecrets(), reveal);
   }
 
+  /** Returns a view that never shows secret keys, even to a caller who may see them. */
+  static Masked withoutRevealing(Predicate<SessionKey> secret, SessionJson json, Access access) {
+    return new Masked(secret, json, access.seesSecrets(), /* reveal= */ false);
+  }
+
   /** A record. */
   ObjectNode of(SessionRecord record) {
     return masked(record.key(), json.of(record));

@@ -5,6 +5,7 @@ import io.ssyncd.session.SessionKey;
 import java.io.ByteArrayOutputStream;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -37,8 +38,8 @@ final class Needle {
 
   private Needle(String text, Masked masked) {
     this.masked = masked;
-    this.utf8 = unescaped(text, true);
-    this.latin1 = unescaped(text, false);
+    this.utf8 = unescaped(text, StandardCharsets.UTF_8);
+    this.latin1 = unescaped(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
     this.isName = isName(text);
@@ -111,7 +112,7 @@ final class Needle {
   }
 
   /** The bytes, each as one character. */
-  private static String unescaped(String text, boolean asUtf8) {
+  private static String unescaped(String text, Charset charset) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     for (int at = 0; at < text.length(); ) {
       if (text.startsWith("\\\\", at)) {
@@ -122,9 +123,7 @@ final class Needle {
         at += 4;
       } else {
         int codePoint = text.codePointAt(at);
-        byte[] bytes =
-            Character.toString(codePoint)
-                .getBytes(asUtf8 ? StandardCharsets.UTF_8 : StandardCharsets.ISO_8859_1);
+        byte[] bytes = Character.toString(codePoint).getBytes(charset);
         out.write(bytes, 0, bytes.length);
         at += Character.charCount(codePoint);
       }

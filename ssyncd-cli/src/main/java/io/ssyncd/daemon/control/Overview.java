@@ -120,7 +120,7 @@ public final class Overview {
     return details.stream()
         .filter(each -> each.name().equals(name))
         .findFirst()
-        .orElseGet(() -> new MemberDetails(name, false, null, null, null));
+        .orElseGet(() -> new MemberDetails(name, /* holdsVip= */ false, null, null, null));
   }
 
   private static @Nullable Long millis(@Nullable Duration time) {

@@ -72,14 +72,22 @@ final class PairWriteVerb implements Verb {
   }
 
   private static WriteRequest lastKnown(WriteRequest wish) {
-    return new WriteRequest(wish.kinds(), wish.scope(), wish.dryRun(), true, wish.force());
+    return new WriteRequest(
+        wish.kinds(), wish.scope(), wish.dryRun(), /* lastKnown= */ true, wish.force());
+  }
+
+  private static WriteRequest unforcedDryRun(WriteRequest request) {
+    return new WriteRequest(
+        request.kinds(),
+        request.scope(),
+        /* dryRun= */ true,
+        request.lastKnown(),
+        /* force= */ false);
   }
 
   private WriteReport compared(WriteRequest wish, WriteReport refused)
       throws InterruptedException, ExecutionException {
-    WriteReport dry =
-        node.write(new WriteRequest(wish.kinds(), wish.scope(), true, wish.lastKnown(), false))
-            .get();
+    WriteReport dry = node.write(unforcedDryRun(wish)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;
@@ -99,7 +107,7 @@ final class PairWriteVerb implements Verb {
     notes.add(note);
     return new WriteReport(
         result,
-        false,
+        /* dryRun= */ false,
         report.lastKnown(),
         report.stateAgeMs(),
         report.node(),

@@ -63,6 +63,14 @@ final class Watch implements TableListener {
 
   /** An entry that took effect; {@code restored} if it was a whole table instead. */
   private record Applied(long index, @Nullable Entry entry, boolean restored) {
+    static Applied ofEntry(long index, @Nullable Entry entry) {
+      return new Applied(index, entry, /* restored= */ false);
+    }
+
+    static Applied ofSnapshot(long index) {
+      return new Applied(index, null, /* restored= */ true);
+    }
+
     /** How much of the bound it takes. */
     int weight() {
       return 1 + mutations(entry).size();
@@ -71,12 +79,12 @@ final class Watch implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    offer(new Applied(index, outcome == Outcome.APPLIED ? entry : null, false));
+    offer(Applied.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
   }
 
   @Override
   public void restored(long index) {
-    offer(new Applied(index, null, true));
+    offer(Applied.ofSnapshot(index));
   }
 
   private void offer(Applied applied) {
@@ -90,7 +98,7 @@ final class Watch implements TableListener {
   /** Ends the stream, for a newer client needs its place; from any thread. */
   void giveWay() {
     givesWay = true;
-    waiting.add(new Applied(0, null, false)); // so that it is seen at once
+    waiting.add(Applied.ofEntry(0, null)); // so that it is seen at once
   }
 
   /**

@@ -123,7 +123,7 @@ final class PublishVerbs {
         throw new IllegalArgumentException(
             "the version must be a number that ssyncdctl files history lists");
       }
-      published(sets, set, sets.restore(name, version), false, reply);
+      published(sets, set, sets.restore(name, version), /* dryRun= */ false, reply);
     }
   }
 

@@ -21,35 +21,43 @@ record OldRequest(Command command, String name) {
   private static final int HEAD_BYTES = 6;
   private static final int AT_LENGTH = 3;
 
+  /** What follows the header of a request. */
+  private enum Argument {
+    NONE,
+
+    /** The name of a farm or a table. */
+    NAME
+  }
+
   /** The commands, by their number on the wire. */
   enum Command {
-    START_HTTP(2, true),
-    STOP_HTTP(3, true),
-    SHOW_HTTP(4, false),
-    CLEAR_HTTP(5, false),
-    WRITE_HTTP(6, false),
-    STOP_RECENT(7, false),
-    START_RECENT(8, false),
-    SHOW_RECENT(9, false),
-    CLEAR_RECENT(10, false),
-    CLEAR_TABLE(11, true),
-    WRITE_TABLE(12, true),
-    WRITE_RECENT(13, false),
-    SWITCH_MASTER(14, false),
-    SWITCH_BACKUP(15, false),
-    COUNT_RECENT(16, false),
-    MODE(17, false),
-    QUIT(18, false),
-    COUNT_HTTP(19, false),
+    START_HTTP(2, Argument.NAME),
+    STOP_HTTP(3, Argument.NAME),
+    SHOW_HTTP(4, Argument.NONE),
+    CLEAR_HTTP(5, Argument.NONE),
+    WRITE_HTTP(6, Argument.NONE),
+    STOP_RECENT(7, Argument.NONE),
+    START_RECENT(8, Argument.NONE),
+    SHOW_RECENT(9, Argument.NONE),
+    CLEAR_RECENT(10, Argument.NONE),
+    CLEAR_TABLE(11, Argument.NAME),
+    WRITE_TABLE(12, Argument.NAME),
+    WRITE_RECENT(13, Argument.NONE),
+    SWITCH_MASTER(14, Argument.NONE),
+    SWITCH_BACKUP(15, Argument.NONE),
+    COUNT_RECENT(16, Argument.NONE),
+    MODE(17, Argument.NONE),
+    QUIT(18, Argument.NONE),
+    COUNT_HTTP(19, Argument.NONE),
     /** A number that is none of these. */
-    UNKNOWN(0, false);
+    UNKNOWN(0, Argument.NONE);
 
     private final int number;
-    private final boolean named;
+    private final Argument argument;
 
-    Command(int number, boolean named) {
+    Command(int number, Argument argument) {
       this.number = number;
-      this.named = named;
+      this.argument = argument;
     }
 
     static Command of(int number) {
@@ -86,7 +94,7 @@ record OldRequest(Command command, String name) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
     Command command = Command.of(in.get(HEAD_BYTES - 1) & 0xff);
     in.position(HEAD_BYTES);
-    if (!command.named) {
+    if (command.argument == Argument.NONE) {
       return Optional.of(new OldRequest(command, ""));
     }
     if (!in.hasRemaining() || (in.get() & 0xff) != in.remaining() || !in.hasRemaining()) {

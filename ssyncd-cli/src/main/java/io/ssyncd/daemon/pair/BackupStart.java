@@ -60,7 +60,7 @@ final class BackupStart {
           Foreign.shown(String.valueOf(e.getMessage())));
     }
     node.memory().with(members).write(node.options().dataDir());
-    return Optional.of(node.settings(identity.cluster(), identity.member(), members, false));
+    return Optional.of(node.backupSettings(identity.cluster(), identity.member(), members));
   }
 
   private String rejoin(Identity identity, Introduced answer) {
@@ -109,7 +109,7 @@ final class BackupStart {
       Introduced answer = ask(Optional.empty(), HostNetwork.name());
       if (answer.code() == Introduced.Code.MEMBER) {
         node.memory().with(answer.members()).write(node.options().dataDir());
-        return Optional.of(node.settings(answer.cluster(), answer.name(), answer.members(), false));
+        return Optional.of(node.backupSettings(answer.cluster(), answer.name(), answer.members()));
       }
       say(answer.text());
     } catch (IOException e) {

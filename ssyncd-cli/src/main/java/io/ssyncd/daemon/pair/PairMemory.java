@@ -50,7 +50,7 @@ record PairMemory(
           Optional.empty(),
           Optional.empty(),
           Optional.empty(),
-          false,
+          /* insecure= */ false,
           Optional.empty(),
           Optional.empty(),
           new TreeMap<>());
@@ -108,7 +108,7 @@ record PairMemory(
         HostPort at =
             HostPort.parse(text, 1)
                 .orElseThrow(() -> new IllegalArgumentException("invalid member address " + text));
-        members.put(name, new MemberAddress(at.host(), at.port(), false));
+        members.put(name, new MemberAddress(at.host(), at.port()));
       }
     }
     Function<String, Optional<String>> value =

@@ -119,7 +119,7 @@ record PairNode(
             .or(() -> before.map(HostPort::host))
             .orElseThrow(() -> options.wrong("-B requires -a with the master's IP address"));
     int port = options.port().or(() -> before.map(HostPort::port)).orElse(PairOptions.USUAL_PORT);
-    return new MemberAddress(resolve(host).getHostAddress(), port, false);
+    return new MemberAddress(resolve(host).getHostAddress(), port);
   }
 
   private static InetAddress resolve(String host) throws StartRefused {
@@ -146,18 +146,18 @@ record PairNode(
     Optional<String> other = options.address().or(() -> master.map(MemberAddress::host));
     try {
       if (bind.isPresent()) {
-        return new MemberAddress(resolve(bind.get().host()).getHostAddress(), port, false);
+        return new MemberAddress(resolve(bind.get().host()).getHostAddress(), port);
       }
       if (known.isPresent()
           && options.address().isEmpty()
           && HostNetwork.isHere(resolve(known.get().host()))) {
-        return new MemberAddress(known.get().host(), port, false);
+        return new MemberAddress(known.get().host(), port);
       }
       if (other.isPresent()) {
         InetAddress here = HostNetwork.towards(resolve(other.get()));
-        return new MemberAddress(here.getHostAddress(), port, false);
+        return new MemberAddress(here.getHostAddress(), port);
       }
-      return new MemberAddress("0.0.0.0", port, false);
+      return new MemberAddress("0.0.0.0", port);
     } catch (IOException e) {
       throw new StartRefused(
           Exit.TRY_AGAIN,
@@ -216,8 +216,18 @@ record PairNode(
     return resolve(address.host()).isLoopbackAddress();
   }
 
-  /** The settings of a member of a cluster. */
-  Settings settings(
+  /** Returns the settings for joining or rejoining an existing cluster. */
+  Settings backupSettings(String cluster, String name, SortedMap<String, MemberAddress> members)
+      throws StartRefused {
+    return settings(cluster, name, members, /* alone= */ false);
+  }
+
+  /** Returns the settings for a new cluster of one member, which keeps any data that it has. */
+  Settings masterSettings(String cluster, String name) throws StartRefused {
+    return settings(cluster, name, new TreeMap<>(), identity().isPresent());
+  }
+
+  private Settings settings(
       String cluster, String name, SortedMap<String, MemberAddress> members, boolean alone)
       throws StartRefused {
     SortedMap<String, MemberAddress> all = new TreeMap<>(members);

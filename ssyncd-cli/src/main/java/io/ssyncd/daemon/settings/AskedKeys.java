@@ -15,9 +15,17 @@ class AskedKeys {
       };
 
   /** How a key was asked for; null parts where that is not known. */
-  record Asked(String type, String fallback, boolean required) {}
+  record Asked(String type, String fallback, boolean required) {
+    static Asked optionalKey(String type, String fallback) {
+      return new Asked(type, fallback, /* required= */ false);
+    }
 
-  private static final Asked ANYTHING = new Asked("", "", false);
+    static Asked requiredKey(String type) {
+      return new Asked(type, "", /* required= */ true);
+    }
+  }
+
+  private static final Asked ANYTHING = Asked.optionalKey("", "");
 
   private final Map<String, Asked> keys = new LinkedHashMap<>();
   private final List<String> sections = new ArrayList<>();
@@ -31,13 +39,13 @@ class AskedKeys {
 
   /** It was read. */
   final void read(String path, String type, String fallback) {
-    noted(path, new Asked(type, fallback, false));
+    noted(path, Asked.optionalKey(type, fallback));
   }
 
   /** It has to be there. */
   final void required(String path) {
     Asked before = keys.get(path);
-    noted(path, new Asked(before == null ? "" : before.type(), "", true));
+    noted(path, Asked.requiredKey(before == null ? "" : before.type()));
   }
 
   /** It has keys of its own. */

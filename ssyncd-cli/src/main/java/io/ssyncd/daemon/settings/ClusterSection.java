@@ -126,7 +126,7 @@ final class ClusterSection {
       }
       Section member = named.section(name);
       String address = member.required("address");
-      boolean witness = member.bool("witness", false);
+      boolean witness = member.bool("witness", /* fallback= */ false);
       member.end();
       HostPort.parse(address, 1)
           .ifPresentOrElse(

@@ -39,7 +39,7 @@ final class FilesSection {
   }
 
   List<FileSet> read(Section files) {
-    boolean plainText = files.bool("plain-text", false);
+    boolean plainText = files.bool("plain-text", /* fallback= */ false);
     Section named = files.section("sets");
     List<FileSet> sets = new ArrayList<>();
     for (String name : named.names()) {

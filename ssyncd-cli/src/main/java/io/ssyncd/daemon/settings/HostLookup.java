@@ -29,9 +29,8 @@ public final class HostLookup {
   private final CompletableFuture<Optional<InetAddress>> answer = new CompletableFuture<>();
   private final CompletableFuture<Result> result =
       answer
-          .thenApply(address -> new Result(address, false))
-          .completeOnTimeout(
-              new Result(Optional.empty(), true), TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+          .thenApply(Result::finished)
+          .completeOnTimeout(Result.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   /**
    * The outcome of a lookup.
@@ -40,6 +39,12 @@ public final class HostLookup {
    *     lookup timed out
    */
   public record Result(Optional<InetAddress> address, boolean timedOut) {
+    private static final Result TIMED_OUT = new Result(Optional.empty(), /* timedOut= */ true);
+
+    private static Result finished(Optional<InetAddress> address) {
+      return new Result(address, /* timedOut= */ false);
+    }
+
     /** Returns whether the name is known to resolve to a loopback address. */
     public boolean isLoopback() {
       return address.filter(InetAddress::isLoopbackAddress).isPresent();
@@ -82,6 +87,6 @@ public final class HostLookup {
 
   /** Waits for the answer, however long the resolver takes. */
   Result awaitAnswer() {
-    return new Result(answer.join(), false);
+    return Result.finished(answer.join());
   }
 }

@@ -68,7 +68,9 @@ record KindSection(
 
   private static KindSection ofTables(Kind kind, Section section) {
     return new KindSection(
-        section.bool("enabled", false) ? List.of(new Feed(kind, Feed.ALL_TABLES)) : List.of(),
+        section.bool("enabled", /* fallback= */ false)
+            ? List.of(new Feed(kind, Feed.ALL_TABLES))
+            : List.of(),
         section.integer("max-entries", Limits.MAX_RECORDS, 1, MOST),
         MaterialiseWord.read(section) == MaterialiseWord.CONTINUOUS,
         Map.of(),

@@ -64,10 +64,10 @@ final class SettingForms {
   }
 
   private void optional(String path, String type, String fallback) {
-    forms.put(path, new Asked(type, fallback, false));
+    forms.put(path, Asked.optionalKey(type, fallback));
   }
 
   private void required(String path, String type) {
-    forms.put(path, new Asked(type, "", true));
+    forms.put(path, Asked.requiredKey(type));
   }
 }

@@ -171,7 +171,7 @@ public final class SettingsFile {
     if (logConfig == null) {
       // A problem was noted: what is returned here is never used.
       SortedMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
-      self.put(node, new LogConfig.MemberAddress("127.0.0.1", 1, false));
+      self.put(node, new LogConfig.MemberAddress("127.0.0.1", 1));
       logConfig =
           new LogConfig(node, dataDir, "", self, Duration.ZERO, Duration.ZERO, Durability.OS);
     }

@@ -60,7 +60,7 @@ final class TransportRules {
       SortedMap<String, LogConfig.MemberAddress> members,
       Optional<MemberName> self) {
     Section tls = cluster.section("tls");
-    boolean enabled = tls.bool("enabled", true);
+    boolean enabled = tls.bool("enabled", /* fallback= */ true);
     boolean files = tls.has("certificate") | tls.has("key") | tls.has("ca");
     if (tls.present() && enabled) {
       if (cluster.has("key-file")) {

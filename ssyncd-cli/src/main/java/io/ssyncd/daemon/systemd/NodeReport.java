@@ -43,16 +43,14 @@ public final class NodeReport implements Supplier<Systemd.Report> {
   public Systemd.Report get() {
     Duration still = stalled.get();
     if (still.compareTo(MOST_STALLED) > 0) {
-      return new Systemd.Report(
-          false,
-          false,
+      return Systemd.Report.stalled(
           "Unresponsive for "
               + still.toSeconds()
               + " s; waiting for the watchdog to restart the daemon");
     }
     NodeStatus now = status.get();
     boolean ready = now.quorum() || running.get().compareTo(TO_HEAR) >= 0;
-    return new Systemd.Report(ready, true, text(now));
+    return ready ? Systemd.Report.running(text(now)) : Systemd.Report.starting(text(now));
   }
 
   private static String text(NodeStatus now) {

@@ -44,14 +44,29 @@ public final class Systemd implements AutoCloseable {
    * @param alive whether its threads make progress
    * @param text what it does, in a line
    */
-  public record Report(boolean ready, boolean alive, String text) {}
+  public record Report(boolean ready, boolean alive, String text) {
+    /** Reports a daemon that makes progress but is not ready yet. */
+    public static Report starting(String text) {
+      return new Report(/* ready= */ false, /* alive= */ true, text);
+    }
+
+    /** Reports a daemon that is ready and makes progress. */
+    public static Report running(String text) {
+      return new Report(/* ready= */ true, /* alive= */ true, text);
+    }
+
+    /** Reports a daemon whose threads are stuck, so that the watchdog restarts it. */
+    public static Report stalled(String text) {
+      return new Report(/* ready= */ false, /* alive= */ false, text);
+    }
+  }
 
   private final @Nullable NotifySocket socket;
   private final Duration pause;
   private final boolean watched;
   private final ScheduledThreadPoolExecutor thread;
   private final long begunNanos = System.nanoTime();
-  private volatile Supplier<Report> report = () -> new Report(false, true, "starting");
+  private volatile Supplier<Report> report = () -> Report.starting("starting");
 
   // Of the thread.
   private boolean ready;

@@ -126,7 +126,7 @@ class PairOptionsTest {
   void aMasterThatNobodyWasNamedToListensEverywhereAndSaysSo() throws Exception {
     PairNode node = PairNode.of(pair("-M", "--insecure", "-p", "9999"));
     assertThat(node.own()).isEqualTo(new MemberAddress("0.0.0.0", 9999, false));
-    Settings settings = node.settings("pair-1", "lb1", new TreeMap<>(), false);
+    Settings settings = node.backupSettings("pair-1", "lb1", new TreeMap<>());
     assertThat(settings.warnings())
         .extracting(Warning::code)
         .containsExactly("plain-text", "no-key", "all-addresses");
