@@ -130,8 +130,7 @@ public final class RecentSinkRates {
       }
       seen.forEach(cluster::apply);
     }
-    WriteOrder order =
-        new WriteOrder(cluster.table(), Set.of(), false, false, WriteOrder.Fence.NONE, true);
+    WriteOrder order = WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE);
     long start = System.nanoTime();
     long cpu = THREADS.getCurrentThreadCpuTime();
     List<ScopeReport> reports;

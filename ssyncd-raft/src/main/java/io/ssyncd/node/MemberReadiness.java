@@ -40,6 +40,11 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     return new MemberReadiness(new TreeMap<>(subjects), true);
   }
 
+  /** Returns the readiness that was inferred for a member of release 1.0.0 or earlier. */
+  public static MemberReadiness inferred(Map<String, Readiness> subjects) {
+    return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
+  }
+
   /** Returns the readiness of one subject. A subject that the member does not list is ready. */
   public Readiness get(String subject) {
     return subjects.getOrDefault(subject, Readiness.READY);

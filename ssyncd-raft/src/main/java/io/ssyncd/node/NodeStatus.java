@@ -210,6 +210,20 @@ public record NodeStatus(
     public FeedStatus {
       figures = List.copyOf(figures);
     }
+
+    /** Returns the status of a configured feed that an operator has stopped. */
+    public static FeedStatus ofStopped(Feed feed, SinkStatus sink) {
+      return new FeedStatus(
+          feed,
+          /* started= */ false,
+          /* ingesting= */ false,
+          /* connected= */ false,
+          0,
+          0,
+          0,
+          List.of(),
+          sink);
+    }
   }
 
   /**

@@ -65,17 +65,22 @@ public record Readiness(
 
   /** Reports that a failover would move clients or use old data; see {@link Impact#STATE_LOST}. */
   public static Readiness notReady(String reason) {
-    return new Readiness(Impact.STATE_LOST, reason, 0, Duration.ZERO, false);
+    return of(Impact.STATE_LOST, reason);
   }
 
   /** Reports a proxy that serves but sends no events; see {@link Impact#NOT_REPLICATED}. */
   public static Readiness notReplicating(String reason) {
-    return new Readiness(Impact.NOT_REPLICATED, reason, 0, Duration.ZERO, false);
+    return of(Impact.NOT_REPLICATED, reason);
   }
 
   /** Reports that clients would not be served at all; see {@link Impact#OUTAGE}. */
   public static Readiness unavailable(String reason) {
-    return new Readiness(Impact.OUTAGE, reason, 0, Duration.ZERO, false);
+    return of(Impact.OUTAGE, reason);
+  }
+
+  /** Returns a readiness that has no backlog and that the operator did not configure. */
+  public static Readiness of(Impact impact, String reason) {
+    return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
   }
 
   /** Returns the same cost, marked as one that the operator configured. */

@@ -37,17 +37,42 @@ public record WriteOrder(
       boolean force,
       Fence fence,
       boolean routine) {
-    this(table, scopes, dryRun, force, fence, routine, false);
+    this(table, scopes, dryRun, force, fence, routine, /* promotion= */ false);
   }
 
   /** The order of a promotion. */
   public static WriteOrder ofPromotion(TableView table, Fence fence) {
-    return new WriteOrder(table, Set.of(), false, false, fence, false, true);
+    return new WriteOrder(
+        table,
+        Set.of(),
+        /* dryRun= */ false,
+        /* force= */ false,
+        fence,
+        /* routine= */ false,
+        /* promotion= */ true);
+  }
+
+  /**
+   * Returns a routine order that keeps the sink of an idle standby in sync.
+   *
+   * @param scopes the scopes to write; empty for all scopes of the feed
+   */
+  public static WriteOrder ofStandbySync(TableView table, Set<Scope> scopes, Fence fence) {
+    return new WriteOrder(
+        table, scopes, /* dryRun= */ false, /* force= */ false, fence, /* routine= */ true);
+  }
+
+  /** Returns the order that carries out an operator's request on one sink. */
+  public static WriteOrder ofRequest(TableView table, WriteRequest request, Fence fence) {
+    Scope scope = request.scope();
+    Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
+    return new WriteOrder(table, scopes, request.dryRun(), request.force(), fence);
   }
 
   /** A routine write into a sink that may be serving clients at the same time. */
   public static WriteOrder ofServing(TableView table, Set<Scope> scopes, Fence fence) {
-    return new WriteOrder(table, scopes, false, true, fence, true);
+    return new WriteOrder(
+        table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
   }
 
   /** Whether this is such an order, see {@link #ofServing}. */
@@ -58,7 +83,7 @@ public record WriteOrder(
   /** An order that stands for itself, as an operator's. */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
-    this(table, scopes, dryRun, force, fence, false);
+    this(table, scopes, dryRun, force, fence, /* routine= */ false);
   }
 
   /** Whether records of {@code scope} are to be written. */

@@ -22,7 +22,6 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -210,15 +209,7 @@ public final class OperatorWrites {
   /** Whether the sink was written, or looked at. */
   private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteDraft draft)
       throws InterruptedException {
-    WriteRequest request = draft.request();
-    Scope scope = request.scope();
-    WriteOrder order =
-        new WriteOrder(
-            table,
-            scope == null ? Set.of() : Set.of(scope),
-            request.dryRun(),
-            request.force(),
-            fence);
+    WriteOrder order = WriteOrder.ofRequest(table, draft.request(), fence);
     Task<List<ScopeReport>> write = local.writer().write(order, FeedWriter.Purpose.OPERATOR);
     try {
       draft.add(write.result().get());

@@ -139,24 +139,39 @@ public final class Purges {
     for (List<Mutation> deletes : found.values()) {
       for (Mutation delete : deletes) {
         if (!step.add(delete)) {
-          commit(step, 0, false);
+          commitDeletes(step);
           boolean unused = step.add(delete);
         }
       }
     }
     if (!step.isEmpty()) {
-      commit(step, 0, false);
+      commitDeletes(step);
     }
     long steps = raft.fileBytes() / PADDING_BYTES + SLACK_STEPS;
     for (long i = 1; i < steps; i++) {
-      commit(step, PADDING_BYTES, false);
+      commitPadding(step);
     }
-    return commit(step, PADDING_BYTES, true);
+    return commitLastPadding(step);
   }
 
-  private long commit(BatchBuilder step, int padding, boolean last)
+  private void commitDeletes(BatchBuilder step)
       throws LogUnavailableException, InterruptedException {
-    byte[] entry = step.encodePurge(padding, last);
+    commitAndClear(step, step.encodePurge(0, /* last= */ false));
+  }
+
+  private void commitPadding(BatchBuilder step)
+      throws LogUnavailableException, InterruptedException {
+    commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ false));
+  }
+
+  /** Commits the entry that ends the purge, and returns its index. */
+  private long commitLastPadding(BatchBuilder step)
+      throws LogUnavailableException, InterruptedException {
+    return commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ true));
+  }
+
+  private long commitAndClear(BatchBuilder step, byte[] entry)
+      throws LogUnavailableException, InterruptedException {
     step.clear();
     return proposer.commit(entry, STEP).index();
   }

@@ -127,12 +127,11 @@ final class FollowedFeed {
       all = false;
     }
     wholeNanos = scopes.isEmpty() ? System.nanoTime() : wholeNanos;
-    Task<List<ScopeReport>> now =
-        local
-            .writer()
-            .write(
-                new WriteOrder(table, scopes, false, serving, fence, true),
-                FeedWriter.Purpose.STANDBY_SYNC);
+    WriteOrder order =
+        serving
+            ? WriteOrder.ofServing(table, scopes, fence)
+            : WriteOrder.ofStandbySync(table, scopes, fence);
+    Task<List<ScopeReport>> now = local.writer().write(order, FeedWriter.Purpose.STANDBY_SYNC);
     write = now;
     return now;
   }

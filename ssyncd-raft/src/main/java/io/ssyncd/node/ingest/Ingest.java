@@ -4,6 +4,7 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.Cause;
@@ -78,6 +79,10 @@ public final class Ingest {
 
   private record Flight(
       long sequence, byte[] bytes, int mutations, Set<FeedIntake> from, boolean again) {
+    static Flight firstAttempt(long sequence, byte[] bytes, int mutations, Set<FeedIntake> from) {
+      return new Flight(sequence, bytes, mutations, from, /* again= */ false);
+    }
+
     Flight repeated() {
       return new Flight(sequence, bytes, mutations, from, true);
     }
@@ -193,7 +198,7 @@ public final class Ingest {
       flying = true;
       boolean large = builder.mutations() >= LARGE_BATCH || bytes.length >= LARGE_BATCH_BYTES;
       nextBatchNanos = large ? now : now + COMMIT_INTERVAL.toNanos();
-      flight = new Flight(sequence + 1, bytes, builder.mutations(), from, false);
+      flight = Flight.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
       propose(flight);
     } else {
       settleDrains();
@@ -268,10 +273,10 @@ public final class Ingest {
       return;
     }
     switch (committed.outcome()) {
-      case APPLIED -> done(now, false);
+      case APPLIED -> done(now, Outcome.APPLIED);
       case DUPLICATE -> {
         if (now.again()) {
-          done(now, true);
+          done(now, Outcome.DUPLICATE);
         } else {
           stop(
               "batch "
@@ -314,9 +319,9 @@ public final class Ingest {
     }
   }
 
-  private void done(Flight now, boolean duplicate) {
+  private void done(Flight now, Outcome outcome) {
     backoff.reset();
-    counters.committed(now.mutations(), duplicate);
+    counters.committed(now.mutations(), outcome == Outcome.DUPLICATE);
     now.from().forEach(FeedIntake::committed);
     sequence = now.sequence();
     flight = null;

@@ -127,6 +127,6 @@ public final class LeaderTermParts implements PromotionParts {
 
   @Override
   public void handOn() {
-    transfers.tickAside(true);
+    transfers.yieldLeadership();
   }
 }

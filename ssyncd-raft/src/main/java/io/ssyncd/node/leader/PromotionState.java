@@ -16,7 +16,7 @@ public final class PromotionState {
   private static final Logger log = LoggerFactory.getLogger(PromotionState.class);
 
   private final Runnable changed;
-  private volatile View view = new View(NodeState.FOLLOWER, Instant.now(), false, 0, false, 0);
+  private volatile View view = View.initial();
 
   /**
    * Where it stands, for readers.
@@ -34,7 +34,13 @@ public final class PromotionState {
       boolean leads,
       long electedNanos,
       boolean verified,
-      long epoch) {}
+      long epoch) {
+    /** Returns the state of a member that has just started as a follower. */
+    static View initial() {
+      return new View(
+          NodeState.FOLLOWER, Instant.now(), /* leads= */ false, 0, /* verified= */ false, 0);
+    }
+  }
 
   /**
    * @param changed called on the node's thread when anything that is shown has changed

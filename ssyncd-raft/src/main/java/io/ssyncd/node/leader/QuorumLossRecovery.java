@@ -204,7 +204,7 @@ public final class QuorumLossRecovery {
     }
     if (!wrote) {
       if (now - aloneSince >= deadline.toNanos() && mayTry(now)) {
-        writeLastKnown(new WriteRequest(ALL, null, false, true, false));
+        writeLastKnown(WriteRequest.ofLastKnown(ALL, null));
       }
     } else if (now - aloneSince >= least.toNanos()) {
       if (warning == null || first) {
@@ -303,7 +303,7 @@ public final class QuorumLossRecovery {
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      writeLastKnown(new WriteRequest(EnumSet.of(kind), scope, false, true, false));
+      writeLastKnown(WriteRequest.ofLastKnown(EnumSet.of(kind), scope));
     }
   }
 

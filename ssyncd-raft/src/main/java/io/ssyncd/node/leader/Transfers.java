@@ -167,7 +167,17 @@ public final class Transfers {
   public void tickAside(boolean leads) {
     if (!leads) {
       warning = null;
-    } else if (!handingOn && System.nanoTime() - notBefore >= 0) {
+    } else {
+      yieldLeadership();
+    }
+  }
+
+  /**
+   * Transfers leadership to the best successor, or warns if there is none. Does nothing during a
+   * transfer and the pause that follows it.
+   */
+  void yieldLeadership() {
+    if (!handingOn && System.nanoTime() - notBefore >= 0) {
       Optional<String> heir = successors.best();
       if (heir.isPresent()) {
         handOn(heir.get(), tuning.transferPause());
@@ -239,6 +249,11 @@ public final class Transfers {
           successor);
       handOn(successor, policy.handoverStarted(), askPause.next());
     }
+  }
+
+  /** Tracks this member's readiness as on a follower, so it never starts a transfer. */
+  public void observeReadiness(MemberReadiness readiness) {
+    tickReadiness(/* leads= */ false, readiness);
   }
 
   private void warnOfDeaf(List<String> farms) {

@@ -167,7 +167,7 @@ public final class NodeTicks {
     if (parts.config.witness()) {
       parts.transfers.tickAside(promotion.leads());
     } else if (parts.outOfService.is()) {
-      parts.transfers.tickReadiness(false, readiness);
+      parts.transfers.observeReadiness(readiness);
       parts.transfers.tickAside(promotion.leads());
     } else {
       parts.transfers.tickVip(leadsAway(), readiness);

@@ -91,7 +91,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
             subjects.put(FARM_PREFIX + name, ofFarm(problem));
           }
         });
-    return new MemberReadiness(subjects, false);
+    return MemberReadiness.inferred(subjects);
   }
 
   private static Readiness ofFarm(Problem problem) {

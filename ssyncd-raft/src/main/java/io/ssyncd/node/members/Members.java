@@ -353,10 +353,15 @@ public final class Members {
   }
 
   public static String role(LogMember member) {
-    if (member.witness() && member.role() != Role.LEADER) {
+    return roleName(member.role(), member.witness());
+  }
+
+  /** Returns the role as the status shows it. A witness that leads is shown as the leader. */
+  public static String roleName(Role role, boolean witness) {
+    if (witness && role != Role.LEADER) {
       return "witness";
     }
-    return switch (member.role()) {
+    return switch (role) {
       case LEADER -> "leader";
       case FOLLOWER -> "follower";
       case CANDIDATE, INACTIVE -> "candidate";

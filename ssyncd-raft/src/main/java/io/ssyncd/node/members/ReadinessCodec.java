@@ -59,7 +59,7 @@ final class ReadinessCodec {
     if (!omitted.isEmpty()) {
       String reason =
           omitted.size() + " more checks failed; run ssyncdctl status on that member to list them";
-      put(to, OVERFLOW, new Readiness(omitted.get(0).impact(), reason, 0, Duration.ZERO, false));
+      put(to, OVERFLOW, Readiness.of(omitted.get(0).impact(), reason));
     }
     return Arrays.copyOf(to.array(), to.position());
   }

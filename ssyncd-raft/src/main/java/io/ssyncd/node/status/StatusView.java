@@ -123,9 +123,7 @@ public final class StatusView {
   }
 
   private String role(LogStatus log) {
-    boolean witness = config.witness();
-    return Members.role(
-        new LogMember(config.name(), "", witness, true, log.role(), true, null, null));
+    return Members.roleName(log.role(), config.witness());
   }
 
   /** Live feeds, and those that the configuration names but an operator stopped. */
@@ -139,15 +137,8 @@ public final class StatusView {
     stopped.retainAll(table.stoppedFeeds());
     for (Feed feed : stopped) {
       all.add(
-          new NodeStatus.FeedStatus(
+          NodeStatus.FeedStatus.ofStopped(
               feed,
-              false,
-              false,
-              false,
-              0,
-              0,
-              0,
-              List.of(),
               new NodeStatus.SinkStatus(
                   SinkState.IDLE.name(), since, null, List.of(), null, 0, 0)));
     }
