@@ -29,9 +29,9 @@ final class DroppedEntries {
   /** An entry of the log took effect that was proposed then. */
   void applied(Entry entry, long proposedMs) {
     if (entry instanceof Entry.Batch batch) {
-      note(batch.mutations(), false, proposedMs);
+      note(batch.mutations(), DeletedBy.SOURCE, proposedMs);
     } else if (entry instanceof Entry.Purge purge) {
-      note(purge.deletes(), true, proposedMs);
+      note(purge.deletes(), DeletedBy.OPERATOR, proposedMs);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
@@ -39,10 +39,10 @@ final class DroppedEntries {
     }
   }
 
-  private void note(List<Mutation> mutations, boolean byOperator, long proposedMs) {
+  private void note(List<Mutation> mutations, DeletedBy deletedBy, long proposedMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
-          && (byOperator || !delete.key().kind().isProxy())) {
+          && (deletedBy == DeletedBy.OPERATOR || !delete.key().kind().isProxy())) {
         note(atMs, delete.key(), proposedMs);
       }
     }
@@ -64,5 +64,10 @@ final class DroppedEntries {
       at = Math.max(at, farms.getOrDefault(key.scope().name(), NEVER));
     }
     return at == NEVER ? OptionalLong.empty() : OptionalLong.of(at);
+  }
+
+  private enum DeletedBy {
+    SOURCE,
+    OPERATOR
   }
 }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
@@ -48,8 +49,8 @@ public final class SavedTableWriter {
             table.index(),
             table.epoch(),
             savedAtMs,
-            count(table, true),
-            count(table, false),
+            count(table, Kind::isProxy),
+            count(table, kind -> !kind.isProxy()),
             table.digest(),
             others(table));
     SavedTableWriter writer = new SavedTableWriter(target);
@@ -64,9 +65,9 @@ public final class SavedTableWriter {
   }
 
   /** Of the kinds that every release reads: one is a proxy's. */
-  private static long count(TableCopy table, boolean proxy) {
+  private static long count(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())
-        .filter(kind -> kind.isReadByAll() && kind.isProxy() == proxy)
+        .filter(kind -> kind.isReadByAll() && selected.test(kind))
         .mapToLong(table::count)
         .sum();
   }

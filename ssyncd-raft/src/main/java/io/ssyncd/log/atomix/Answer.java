@@ -16,7 +16,17 @@ sealed interface Answer {
    * @param why for people
    * @param perhapsTaken whether it may be in a log all the same
    */
-  record Later(String why, boolean perhapsTaken) implements Answer {}
+  record Later(String why, boolean perhapsTaken) implements Answer {
+    /** The request may have been appended to a log despite the failure. */
+    static Later outcomeUnknown(String why) {
+      return new Later(why, /* perhapsTaken= */ true);
+    }
+
+    /** The server rejected the request before appending it. */
+    static Later notAppended(String why) {
+      return new Later(why, /* perhapsTaken= */ false);
+    }
+  }
 
   /** The cluster does not know the session (any more): this request changed nothing. */
   record Gone(String why) implements Answer {}

@@ -30,6 +30,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AtomixLog implements ReplicatedLog {
   private static final Duration HAND_OVER = Duration.ofSeconds(2);
+
+  private static final LogStatus NOT_STARTED =
+      new LogStatus(Role.INACTIVE, null, 0, 0, 0, /* quorum= */ false);
   private static final Duration TRANSFER = Duration.ofSeconds(5);
 
   private final LogConfig config;
@@ -96,7 +100,7 @@ public final class AtomixLog implements ReplicatedLog {
     try {
       member.begin();
     } catch (RuntimeException | TimeoutException e) {
-      member.end("startup failed", true);
+      member.abort("startup failed");
       throw new LogRefusedException(
           "The Raft log in " + config.directory() + " failed to start: " + e, e);
     }
@@ -200,22 +204,25 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
-    return change(() -> new RosterChange.Put(name, address), false);
+    return change(() -> new RosterChange.Put(name, address), Member::changeWithoutForce);
   }
 
   @Override
   public CompletableFuture<Void> removeMember(String name, boolean force) {
-    return change(() -> new RosterChange.Remove(name), force);
+    return change(
+        () -> new RosterChange.Remove(name), (member, remove) -> member.change(remove, force));
   }
 
-  private CompletableFuture<Void> change(Supplier<RosterChange> change, boolean force) {
+  private CompletableFuture<Void> change(
+      Supplier<RosterChange> change,
+      BiFunction<Member, RosterChange, CompletableFuture<Void>> submit) {
     Member member = started;
     if (member == null || member.hasEnded()) {
       return notRunning();
     }
     try {
       byte[] checked = change.get().encode();
-      return member.change(RosterChange.decode(checked), force);
+      return submit.apply(member, RosterChange.decode(checked));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -250,7 +257,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public LogStatus status() {
     Member member = started;
-    return member == null ? new LogStatus(Role.INACTIVE, null, 0, 0, 0, false) : member.status();
+    return member == null ? NOT_STARTED : member.status();
   }
 
   @Override
@@ -266,18 +273,22 @@ public final class AtomixLog implements ReplicatedLog {
       return member.members();
     }
     return config.members().entrySet().stream()
-        .map(
-            each ->
-                new LogMember(
-                    each.getKey(),
-                    each.getValue().text(),
-                    each.getValue().witness(),
-                    true,
-                    each.getKey().equals(config.member()) ? Role.INACTIVE : Role.FOLLOWER,
-                    each.getKey().equals(config.member()),
-                    null,
-                    null))
+        .map(each -> configuredVoter(each.getKey(), each.getValue()))
         .toList();
+  }
+
+  /** Describes a member from the configuration alone, before any contact with it. */
+  private LogMember configuredVoter(String name, LogConfig.MemberAddress address) {
+    boolean self = name.equals(config.member());
+    return new LogMember(
+        name,
+        address.text(),
+        address.witness(),
+        /* voter= */ true,
+        self ? Role.INACTIVE : Role.FOLLOWER,
+        /* reachable= */ self,
+        null,
+        null);
   }
 
   @Override
@@ -355,7 +366,7 @@ public final class AtomixLog implements ReplicatedLog {
         new LeadershipTransfer(config, member).handOver(HAND_OVER);
       }
     } finally {
-      member.end("the Raft log is closed", false);
+      member.end("the Raft log is closed");
     }
   }
 
@@ -363,7 +374,7 @@ public final class AtomixLog implements ReplicatedLog {
   public void abort() {
     Member member = started;
     if (member != null) {
-      member.end("the Raft log was stopped without a clean shutdown", true);
+      member.abort("the Raft log was stopped without a clean shutdown");
     }
   }
 

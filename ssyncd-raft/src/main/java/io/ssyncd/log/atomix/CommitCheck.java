@@ -30,6 +30,6 @@ final class CommitCheck {
     if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
       appends.commit();
     }
-    heard.committed(context.getTerm(), context.getCommitIndex(), false);
+    heard.leaderCommitted(context.getTerm(), context.getCommitIndex());
   }
 }

@@ -62,6 +62,14 @@ final class HeardTimes {
   }
 
   /**
+   * Records this leader's own commit index. The first index of a term may stem from an earlier
+   * term, so it does not count as a commit in this one.
+   */
+  void leaderCommitted(long leaderTerm, long index) {
+    committed(leaderTerm, index, /* ofTerm= */ false);
+  }
+
+  /**
    * Whether the leader of a term committed anything within a time. That members answer it does not
    * say so. Where nobody proposes anything the members' sessions are kept alive through the log.
    */

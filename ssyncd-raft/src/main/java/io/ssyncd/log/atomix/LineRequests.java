@@ -98,7 +98,7 @@ final class LineRequests {
     return response.handle(
         (answer, error) -> {
           if (error != null) {
-            return new Answer.Later(String.valueOf(error), true);
+            return Answer.Later.outcomeUnknown(String.valueOf(error));
           }
           return answer.status() == RaftResponse.Status.OK
               ? onOk.apply(answer)
@@ -108,15 +108,15 @@ final class LineRequests {
 
   private static Answer refusal(RaftError error) {
     if (error == null) {
-      return new Answer.Later("the Raft server refused the request without a reason", true);
+      return Answer.Later.outcomeUnknown("the Raft server refused the request without a reason");
     }
     return switch (error.type()) {
-      case ILLEGAL_MEMBER_STATE -> new Answer.Later(error.toString(), false);
+      case ILLEGAL_MEMBER_STATE -> Answer.Later.notAppended(error.toString());
       case UNKNOWN_CLIENT, UNKNOWN_SESSION, UNKNOWN_SERVICE, CLOSED_SESSION ->
           new Answer.Gone(error.toString());
       case PROTOCOL_ERROR, APPLICATION_ERROR -> new Answer.Broken(error.toString());
       // NO_LEADER is also said of a leader that took the request and did not answer.
-      default -> new Answer.Later(error.toString(), true);
+      default -> Answer.Later.outcomeUnknown(error.toString());
     };
   }
 }

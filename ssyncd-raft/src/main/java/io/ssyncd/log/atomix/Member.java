@@ -159,7 +159,7 @@ final class Member {
     embedding.start(tuning.startTimeout());
     admission.start();
     if (config.pairing().isPresent()) {
-      transport.introduce(new FirstComer(config, membership, put -> change(put, false)));
+      transport.introduce(new FirstComer(config, membership, this::changeWithoutForce));
     }
     log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
   }
@@ -170,6 +170,10 @@ final class Member {
     return outside == null
         ? changeClient.request(change, force)
         : CompletableFuture.failedFuture(new LogUnavailableException(outside));
+  }
+
+  CompletableFuture<Void> changeWithoutForce(RosterChange change) {
+    return change(change, /* force= */ false);
   }
 
   /** See {@link ReplicatedLog#preferHeirs}. */
@@ -257,7 +261,7 @@ final class Member {
     try {
       announcer.halted(why);
     } finally {
-      end("the Raft log has halted: " + why, false);
+      end("the Raft log has halted: " + why);
     }
   }
 
@@ -302,22 +306,31 @@ final class Member {
    * Takes the member apart, if that is not done. When this returns its address and directory are
    * free for the next one, whoever began: a member that halts ends by itself.
    */
-  void end(String why, boolean abruptly) {
+  void end(String why) {
+    stopOnce(why, () -> embedding.stop(STOP));
+  }
+
+  /** Like {@link #end}, but aborts the Raft server instead of shutting it down cleanly. */
+  void abort(String why) {
+    stopOnce(why, () -> embedding.abort(STOP));
+  }
+
+  private void stopOnce(String why, Runnable stopServer) {
     synchronized (ended) {
       if (ended.compareAndSet(false, true)) {
-        takeApart(why, abruptly);
+        takeApart(why, stopServer);
       }
     }
   }
 
-  private void takeApart(String why, boolean abruptly) {
+  private void takeApart(String why, Runnable stopServer) {
     Throwable unused =
         new Ending("the Raft log of " + config.member())
             .step("the pending requests", () -> line.close(why))
             .step("the member probes", peers::stop)
             .step("the membership change client", changeClient::stop)
             .step("the join procedure", admission::stop)
-            .step("the Raft server", () -> stopServer(abruptly))
+            .step("the Raft server", stopServer::run)
             .step("the network transport", () -> transport.stop(STOP))
             .step("the probe thread", peersThread::shutdownNow)
             .step("the proposal thread", lineThread::shutdown)
@@ -326,14 +339,6 @@ final class Member {
             .step("the listener thread", listenerThread::shutdown)
             .done();
     log.info("{} stopped: {}.", config.member(), why);
-  }
-
-  private void stopServer(boolean abruptly) {
-    if (abruptly) {
-      embedding.abort(STOP);
-    } else {
-      embedding.stop(STOP);
-    }
   }
 
   private static ScheduledExecutorService thread(String name) {

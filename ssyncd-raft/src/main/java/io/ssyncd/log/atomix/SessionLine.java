@@ -220,7 +220,8 @@ final class SessionLine {
     var unused =
         answer.whenComplete(
             (said, error) -> {
-              Answer what = said != null ? said : new Answer.Later(String.valueOf(error), true);
+              Answer what =
+                  said != null ? said : Answer.Later.outcomeUnknown(String.valueOf(error));
               execute(() -> onAnswer(mine, step, what));
             });
   }

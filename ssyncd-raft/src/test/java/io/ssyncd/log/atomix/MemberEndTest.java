@@ -72,7 +72,7 @@ class MemberEndTest {
 
     // Who ends it does not wait for the server's thread, and that throws.
     Thread.currentThread().interrupt();
-    member.end("for the test", false);
+    member.end("for the test");
 
     assertThat(Thread.interrupted()).as("the caller is told").isTrue();
     assertThat(member.peersThread.isShutdown()).isTrue();

@@ -44,7 +44,7 @@ public final class AckLedger implements AutoCloseable {
    * @throws LogRefusedException if it is damaged
    */
   public static AckLedger open(Path directory) throws LogRefusedException {
-    return new AckLedger(SlotFile.open(directory.resolve(FILE), encode(0, 0, false)));
+    return new AckLedger(SlotFile.open(directory.resolve(FILE), emptyRecord()));
   }
 
   /** The term of the entry at {@link #index}, or a later one; 0 if there is none. */
@@ -69,23 +69,32 @@ public final class AckLedger implements AutoCloseable {
    */
   public synchronized void raise(long toTerm, long toIndex, boolean durably) throws IOException {
     if (toIndex > index || (durably && !durable && toIndex == index)) {
-      write(toTerm, toIndex, durably, durably);
+      write(
+          toTerm,
+          toIndex,
+          durably,
+          durably ? SlotFile.Durability.SYNCED : SlotFile.Durability.BUFFERED);
     }
   }
 
   /** Notes, before it is done, that the log is cut after an index. Durable when this returns. */
   public synchronized void lower(long toIndex) throws IOException {
     if (toIndex < index) {
-      write(term, toIndex, durable, true);
+      write(term, toIndex, durable, SlotFile.Durability.SYNCED);
     }
   }
 
-  private void write(long newTerm, long newIndex, boolean newDurable, boolean sync)
+  private void write(
+      long newTerm, long newIndex, boolean newDurable, SlotFile.Durability durability)
       throws IOException {
-    file.write(encode(newTerm, newIndex, newDurable), sync);
+    file.write(encode(newTerm, newIndex, newDurable), durability);
     term = newTerm;
     index = newIndex;
     durable = newDurable;
+  }
+
+  private static byte[] emptyRecord() {
+    return encode(0, 0, /* durable= */ false);
   }
 
   private static byte[] encode(long term, long index, boolean durable) {

@@ -166,13 +166,12 @@ public final class SlotFile implements AutoCloseable {
   /**
    * Replaces the record.
    *
-   * @param durably whether to return only when it survives a loss of power
    * @throws IOException if that did not succeed: what it holds then is not known
    */
-  void write(byte[] next, boolean durably) throws IOException {
+  void write(byte[] next, Durability durability) throws IOException {
     long number = sequence + 1;
     writeFully(channel, encode(number, next), number % 2 == 0 ? SLOT_BYTES : 0);
-    if (durably) {
+    if (durability == Durability.SYNCED) {
       channel.force(false);
     }
     sequence = number;
@@ -182,5 +181,13 @@ public final class SlotFile implements AutoCloseable {
   @Override
   public void close() throws IOException {
     channel.close();
+  }
+
+  /** When {@link #write} returns. */
+  enum Durability {
+    /** It returns once the record would survive a power loss. */
+    SYNCED,
+    /** It returns once the operating system has the record. */
+    BUFFERED
   }
 }

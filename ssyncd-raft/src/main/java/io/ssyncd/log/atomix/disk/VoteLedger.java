@@ -68,8 +68,8 @@ public final class VoteLedger implements AutoCloseable {
       return false;
     }
     byte[] record = encode(inTerm, forCandidate);
-    file.write(record, true);
-    file.write(record, true);
+    file.write(record, SlotFile.Durability.SYNCED);
+    file.write(record, SlotFile.Durability.SYNCED);
     term = inTerm;
     candidate = forCandidate;
     return true;

@@ -73,20 +73,21 @@ final class Allowed {
    * The members changed. Numbers need no looking up, and a name stands for what it did until then.
    */
   void lookUp() {
-    hosts = hosts(false);
+    hosts = hosts(Resolve.NUMERIC_ONLY);
     try {
-      resolver.execute(() -> hosts = hosts(true));
+      resolver.execute(() -> hosts = hosts(Resolve.ALL));
     } catch (RejectedExecutionException e) {
       log.debug("Skipping the DNS lookup of members because the transport has stopped.", e);
     }
   }
 
-  private Map<String, Set<InetAddress>> hosts(boolean names) {
+  private Map<String, Set<InetAddress>> hosts(Resolve resolve) {
     Map<String, Set<InetAddress>> found = new HashMap<>();
     for (Identity.Endpoint member : directory.members().values()) {
       String host = member.host();
       Set<InetAddress> last = hosts.getOrDefault(host, Set.of());
-      found.put(host, names || NUMERIC.matcher(host).matches() ? of(host, last) : last);
+      found.put(
+          host, resolve == Resolve.ALL || NUMERIC.matcher(host).matches() ? of(host, last) : last);
     }
     return Map.copyOf(found);
   }
@@ -98,5 +99,13 @@ final class Allowed {
       log.debug("Cannot resolve {}. Keeping its last known addresses.", host, e);
       return last;
     }
+  }
+
+  /** Which hosts to resolve. The others keep their last known addresses. */
+  private enum Resolve {
+    /** Needs no DNS lookup and never blocks. */
+    NUMERIC_ONLY,
+    /** May block on DNS, so only the resolver thread uses it. */
+    ALL
   }
 }

@@ -111,14 +111,16 @@ class LedgersTest {
     Path path = directory.resolve("slots");
     try (SlotFile file = SlotFile.open(path, new byte[] {0})) {
       for (int i = 1; i <= 100; i++) {
-        file.write(new byte[] {(byte) i, 7}, i % 3 == 0);
+        file.write(
+            new byte[] {(byte) i, 7},
+            i % 3 == 0 ? SlotFile.Durability.SYNCED : SlotFile.Durability.BUFFERED);
         try (SlotFile again = SlotFile.open(path, new byte[0])) {
           assertThat(again.record()).containsExactly(i, 7);
         }
       }
       byte[] largest = new byte[SlotFile.MAX_BYTES];
       Arrays.fill(largest, (byte) 9);
-      file.write(largest, true);
+      file.write(largest, SlotFile.Durability.SYNCED);
     }
     try (SlotFile again = SlotFile.open(path, new byte[0])) {
       assertThat(again.record()).hasSize(SlotFile.MAX_BYTES);
