@@ -39,10 +39,10 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
       }
       for (String table : farmTables(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
-        if (rules != null && forwarding.blocks(rules, false)) {
+        if (rules != null && forwarding.blocks(rules, Forwarding.Family.IPV4)) {
           all.add(notForwarded(table, "IPv4", "net.ipv4.ip_forward"));
         }
-        if (rules != null && forwarding.blocks(rules, true)) {
+        if (rules != null && forwarding.blocks(rules, Forwarding.Family.IPV6)) {
           all.add(notForwarded(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }

@@ -182,7 +182,8 @@ final class NftReadiness implements ReadinessPoller.Check {
         held.contains(map.name())
             || (held.stream().noneMatch(other -> table(other).equals(table))
                 && !(ipv6 && active.dnat4()));
-    if (inUse && forwarding.blocks(active, ipv6)) {
+    if (inUse
+        && forwarding.blocks(active, ipv6 ? Forwarding.Family.IPV6 : Forwarding.Family.IPV4)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"
               .formatted(ipv6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward", table));

@@ -412,7 +412,7 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = heard(pound.dump(true));
+      after = heard(pound.dumpWithCanary());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =

@@ -25,15 +25,15 @@ public final class Forwarding {
   /**
    * Returns whether the rules send packets of that family to other hosts while forwarding is off.
    */
-  public boolean blocks(TableRules rules, boolean ipv6) throws IOException {
-    return (ipv6 ? rules.dnat6() : rules.dnat4())
-        && !isOn(ipv6)
-        && !areLocal(rules.backends(), ipv6);
+  public boolean blocks(TableRules rules, Family family) throws IOException {
+    return (family == Family.IPV6 ? rules.dnat6() : rules.dnat4())
+        && !isOn(family)
+        && !areLocal(rules.backends(), family);
   }
 
-  private static boolean areLocal(Set<InetAddress> backends, boolean ipv6) throws IOException {
+  private static boolean areLocal(Set<InetAddress> backends, Family family) throws IOException {
     for (InetAddress backend : backends) {
-      if (backend instanceof Inet6Address == ipv6
+      if (backend instanceof Inet6Address == (family == Family.IPV6)
           && !backend.isLoopbackAddress()
           && NetworkInterface.getByInetAddress(backend) == null) {
         return false;
@@ -43,13 +43,13 @@ public final class Forwarding {
   }
 
   /** Returns whether packets of that family are forwarded from at least one interface. */
-  public boolean isOn(boolean ipv6) throws IOException {
-    Path conf = net.resolve(ipv6 ? "ipv6/conf" : "ipv4/conf");
+  public boolean isOn(Family family) throws IOException {
+    Path conf = net.resolve(family == Family.IPV6 ? "ipv6/conf" : "ipv4/conf");
     if (isSet(conf.resolve("all/forwarding"))) {
       return true;
     }
     // For IPv6, an interface's "forwarding" only selects router behaviour.
-    String setting = ipv6 ? "force_forwarding" : "forwarding";
+    String setting = family == Family.IPV6 ? "force_forwarding" : "forwarding";
     try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
       for (Path each : interfaces) {
         if (!NO_INTERFACES.contains(String.valueOf(each.getFileName()))
@@ -71,5 +71,11 @@ public final class Forwarding {
     } catch (NoSuchFileException e) {
       return false;
     }
+  }
+
+  /** The kernel has separate forwarding settings for each IP version. */
+  public enum Family {
+    IPV4,
+    IPV6
   }
 }

@@ -27,7 +27,7 @@ final class FarmRouting implements AutoCloseable {
   /** Returns the result for {@link io.ssyncd.node.Endpoint#optionalParts}. */
   Map<String, Boolean> optionalParts() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();
-    parts.put("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(false));
+    parts.put("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(Forwarding.Family.IPV4));
     try {
       NatRules rules = nat.read();
       parts.put("an active DNAT rule in iptables", rules.dnat());

@@ -134,6 +134,14 @@ final class ElementTable {
     notes[index] = (byte) (set ? notes[index] | note : notes[index] & ~note);
   }
 
+  void setFlag(int index, int flag) {
+    notes[index] = (byte) (notes[index] | flag);
+  }
+
+  void clearFlag(int index, int flag) {
+    notes[index] = (byte) (notes[index] & ~flag);
+  }
+
   private boolean holds(int at, Bytes value) {
     for (int i = 0; i < value.length(); i++) {
       if (bytes[at + i] != value.at(i)) {

@@ -93,7 +93,7 @@ final class FollowedMap {
   /** A look at some of the known elements begins. */
   synchronized void beginReview() {
     for (int i = 0; i < known.size(); i++) {
-      known.note(i, SEEN, false);
+      known.clearFlag(i, SEEN);
     }
   }
 
@@ -158,9 +158,9 @@ final class FollowedMap {
     } else {
       news = isNew || changed(index, element, endMs);
     }
-    known.note(index, SEEN, true);
+    known.setFlag(index, SEEN);
     if (news) {
-      known.note(index, OUTDATED, false);
+      known.clearFlag(index, OUTDATED);
       known.told(index, known.end(index));
       NftEntry entry = entry(element, known.end(index));
       lifeMs = shape.timeoutMs() > 0 ? lifeMs : entry.lifeMs();
@@ -194,7 +194,7 @@ final class FollowedMap {
   private boolean differs(int index, Element element, long endMs) {
     known.data(index, element.data());
     known.end(index, endMs);
-    known.note(index, EARLIER, false);
+    known.clearFlag(index, EARLIER);
     NftEntry here = entry(element, endMs);
     OpaqueRecord record = here.toRecord();
     SessionRecord held = reporter.table().get(record.key());
@@ -241,7 +241,7 @@ final class FollowedMap {
   }
 
   private boolean outdated(int index) {
-    known.note(index, OUTDATED, true);
+    known.setFlag(index, OUTDATED);
     known.told(index, now());
     return false;
   }

@@ -64,10 +64,10 @@ public final class NetfilterEvents implements Closeable {
         join(opened);
         while (isOpen()) {
           // The first is told at once. Then some may gather: to be woken costs more than to read.
-          boolean more = hear(opened.hear(true));
+          boolean more = hear(opened.awaitEvents());
           LockSupport.parkNanos(GATHER_NANOS);
           while (more && isOpen()) {
-            more = hear(opened.hear(false));
+            more = hear(opened.pollEvents());
           }
         }
       } finally {

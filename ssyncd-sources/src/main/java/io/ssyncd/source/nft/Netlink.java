@@ -135,13 +135,21 @@ final class Netlink implements Closeable {
   }
 
   /**
-   * What a group is told.
+   * Waits for a bounded time for events of the subscribed multicast groups.
    *
-   * @param wait whether to wait for it; not for ever
-   * @return null if something was lost
+   * @return the events, which may be none; null if events were lost
    */
-  @Nullable Messages hear(boolean wait) throws IOException {
-    long length = read(wait ? 0 : MSG_DONTWAIT);
+  @Nullable Messages awaitEvents() throws IOException {
+    return receiveEvents(0);
+  }
+
+  /** Like {@link #awaitEvents}, but never waits. */
+  @Nullable Messages pollEvents() throws IOException {
+    return receiveEvents(MSG_DONTWAIT);
+  }
+
+  private @Nullable Messages receiveEvents(int flags) throws IOException {
+    long length = read(flags);
     if (length < 0 && error() == Errno.ENOBUFS.intValue()) {
       return null;
     }
@@ -149,7 +157,7 @@ final class Netlink implements Closeable {
     return new Messages(in);
   }
 
-  /** Lets a thread go on that waits in {@link #hear}; from any thread. */
+  /** Lets a thread go on that waits in {@link #awaitEvents}; from any thread. */
   void wake() {
     ByteBuffer nothing = new Requests().begin(NLMSG_NOOP, Requests.ACK, 0, 0).end().written();
     LIBC.send(fd, nothing, nothing.remaining(), 0);

@@ -100,7 +100,9 @@ public final class NftSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
-    run(new NftSession(config, opener, anew, intake, health, writeBack, clock, newFlows), false);
+    run(
+        new NftSession(config, opener, anew, intake, health, writeBack, clock, newFlows),
+        Mode.INGEST);
   }
 
   @Override
@@ -115,7 +117,9 @@ public final class NftSource implements SessionSource {
         new StandbyAdapter(
             intake, sinceMs, element -> standbyElements.isFromClient(element, intake.table()));
     SourceHealth own = new SourceHealth(SLOW);
-    run(new NftSession(config, opener, anew, packets, own, new WriteBack(), clock, newFlows), true);
+    run(
+        new NftSession(config, opener, anew, packets, own, new WriteBack(), clock, newFlows),
+        Mode.STANDBY);
   }
 
   @Override
@@ -123,9 +127,9 @@ public final class NftSource implements SessionSource {
     return standbyElements.reconcile(local, replicated);
   }
 
-  private void run(NftSession started, boolean inStandby) {
+  private void run(NftSession started, Mode mode) {
     stop();
-    standby = inStandby;
+    standby = mode == Mode.STANDBY;
     session = started;
     Threads.startDaemon("nft-source", started);
   }
@@ -189,5 +193,10 @@ public final class NftSource implements SessionSource {
             "nft_pause_seconds",
             "Interval between two scans of the nftables map that is slowest to scan.",
             pace.pauseNanos() / 1e9));
+  }
+
+  private enum Mode {
+    INGEST,
+    STANDBY
   }
 }

@@ -82,7 +82,7 @@ final class ImportedEntries {
 
   /** Holds what answers a request until {@link #waiting}; false if there is no room. */
   boolean hold(PairFrame.Entry frame) {
-    Row row = row(frame, false);
+    Row row = rowOfResponse(frame);
     if (row == null) {
       return false;
     }
@@ -135,6 +135,11 @@ final class ImportedEntries {
           }
         });
     return again;
+  }
+
+  /** Stores an entry that arrived in response to a request, not as a live event. */
+  private @Nullable Row rowOfResponse(PairFrame.Entry frame) {
+    return row(frame, /* live= */ false);
   }
 
   private @Nullable Row row(PairFrame.Entry frame, boolean live) {

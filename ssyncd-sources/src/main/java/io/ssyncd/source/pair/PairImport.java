@@ -97,10 +97,10 @@ final class PairImport {
       entry(entry, live);
     } else if (frame instanceof PairFrame.SessionGone gone) {
       sessions.tally.frames++;
-      gone(gone.key(), sessions.isOver(gone.key()));
+      gone(gone.key(), sessions.isOver(gone.key()) ? Deletion.IMMEDIATE : Deletion.DELAYED);
     } else if (frame instanceof PairFrame.EntryGone gone) {
       entries.tally.frames++;
-      gone(gone.key(), false);
+      gone(gone.key(), Deletion.DELAYED);
     } else if (frame instanceof PairFrame.FarmCleared) {
       clears++;
     } else if (frame instanceof PairFrame.Refused refused) {
@@ -168,13 +168,13 @@ final class PairImport {
     }
   }
 
-  private void gone(SessionKey key, boolean atItsTime) throws ImportOverException {
+  private void gone(SessionKey key, Deletion deletion) throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.has(recent);
     if (kept.get(key) == null && !taken.contains(key) && !waits) {
       tally(key).unchanged++;
       return;
     }
-    if (atItsTime) {
+    if (deletion == Deletion.IMMEDIATE) {
       remove(key);
     } else {
       held.hold(key, clock.steadyMillis() + options.deleteHold().toMillis(), knownMs(key));
@@ -283,5 +283,13 @@ final class PairImport {
     counts.put(Kind.HTTP, sessions.tally.counts(held.size() - heldEntries));
     counts.put(Kind.RECENT, entries.tally.counts(heldEntries));
     return counts;
+  }
+
+  /** When a record that the legacy master has deleted is deleted from the cluster. */
+  private enum Deletion {
+    /** The record has reached the end of its lifetime. */
+    IMMEDIATE,
+    /** The deletion is held back for the configured time. */
+    DELAYED
   }
 }

@@ -89,9 +89,9 @@ final class FrameIntake {
   void take(Frame frame, @Nullable WholeDump running) {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
-      told(time.toCluster(add.session()), running, running != null);
+      told(time.toCluster(add.session()), running, running != null ? Origin.DUMP : Origin.EVENT);
     } else if (frame instanceof Frame.Update update) {
-      told(time.toCluster(update.session()), running, false);
+      told(time.toCluster(update.session()), running, Origin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       deleted(delete, running);
     } else {
@@ -99,7 +99,7 @@ final class FrameIntake {
     }
   }
 
-  private void told(HttpSession session, @Nullable WholeDump running, boolean dumping) {
+  private void told(HttpSession session, @Nullable WholeDump running, Origin origin) {
     if (Canary.is(session.key())) {
       if (running != null) {
         running.canary(session.key());
@@ -123,7 +123,7 @@ final class FrameIntake {
     }
     Mirrored held = mirror.put(session, generation.get());
     if (held != null) {
-      listener.told(held, dumping);
+      listener.told(held, origin == Origin.DUMP);
     }
   }
 
@@ -155,5 +155,11 @@ final class FrameIntake {
 
   private boolean isUnexpired(@Nullable HttpSession session) {
     return session != null && !farm.expired(session, clock);
+  }
+
+  /** Whether Pound sent a session as part of a dump or because it changed. */
+  private enum Origin {
+    DUMP,
+    EVENT
   }
 }

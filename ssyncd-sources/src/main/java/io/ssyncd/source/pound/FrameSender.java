@@ -83,19 +83,19 @@ final class FrameSender {
   void send(ByteBuffer frames) throws IOException, InterruptedException {
     sending.lockInterruptibly();
     try {
-      send(frames, config.answerTimeout(), true);
+      send(frames, config.answerTimeout(), OnInterrupt.THROW);
     } finally {
       sending.unlock();
     }
   }
 
-  private void send(ByteBuffer frames, Duration patience, boolean interruptibly)
+  private void send(ByteBuffer frames, Duration patience, OnInterrupt onInterrupt)
       throws IOException, InterruptedException {
     int from = frames.position();
     long waitingSince = System.nanoTime();
     while (frames.hasRemaining()) {
       boolean begun = frames.position() > from;
-      if (interruptibly && !begun && Thread.interrupted()) {
+      if (onInterrupt == OnInterrupt.THROW && !begun && Thread.interrupted()) {
         throw new InterruptedException();
       }
       if (!open) {
@@ -172,7 +172,7 @@ final class FrameSender {
     sending.lock();
     try {
       encoding.accept(small.clear());
-      send(small.flip(), config.closeTimeout(), false);
+      send(small.flip(), config.closeTimeout(), OnInterrupt.CONTINUE);
     } catch (InterruptedException e) {
       throw new AssertionError("an uninterruptible send was interrupted", e);
     } finally {
@@ -225,5 +225,11 @@ final class FrameSender {
     } finally {
       sending.unlock();
     }
+  }
+
+  /** How a send reacts if its thread is interrupted before the first byte is written. */
+  private enum OnInterrupt {
+    THROW,
+    CONTINUE
   }
 }

@@ -33,6 +33,10 @@ final class Maintenance {
     this.whole = whole;
   }
 
+  private static Maintenance complete(Map<Label, Boolean> changes) {
+    return new Maintenance(changes, /* whole= */ true);
+  }
+
   /** Whether there was room for all changes. */
   boolean isWhole() {
     return whole;
@@ -122,7 +126,7 @@ final class Maintenance {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return new Maintenance(changes, true);
+    return complete(changes);
   }
 
   /** The command that does it, without the tool and its socket. */

@@ -110,7 +110,7 @@ public final class PoundConnection {
 
   /** Asks for the first dump. To be called before any other thread knows of this connection. */
   void begin() throws IOException {
-    CompletableFuture<Dump> unused = ask(true);
+    CompletableFuture<Dump> unused = requestDumpWithCanary();
   }
 
   /**
@@ -242,6 +242,11 @@ public final class PoundConnection {
     }
   }
 
+  /** Calls {@link #dump} with a canary session, which shows whether Pound sends session events. */
+  public Dump dumpWithCanary() throws IOException, InterruptedException {
+    return dump(/* prove= */ true);
+  }
+
   /**
    * Asks for a dump and does not wait for it, but for one that is under way.
    *
@@ -251,7 +256,7 @@ public final class PoundConnection {
     asking.lockInterruptibly();
     try {
       settled();
-      return ask(true);
+      return requestDumpWithCanary();
     } finally {
       asking.unlock();
     }
@@ -281,6 +286,10 @@ public final class PoundConnection {
   public @Nullable Dump settled() throws IOException, InterruptedException {
     WholeDump running = dump;
     return running == null ? lastDump : await(running.result());
+  }
+
+  private CompletableFuture<Dump> requestDumpWithCanary() throws IOException {
+    return ask(/* prove= */ true);
   }
 
   private CompletableFuture<Dump> ask(boolean prove) throws IOException {

@@ -319,12 +319,11 @@ public final class PoundFarm {
     }
     int listener = (int) positions.listener();
     int service = (int) positions.service();
-    return ShownPlace.service(
+    return ShownPlace.localService(
         listener,
         service,
         portLabel(listener) - HttpKey.FIRST_LABEL,
-        config.listeners().get(listener).services().get(service).name(),
-        true);
+        config.listeners().get(listener).services().get(service).name());
   }
 
   /** The backend of a replicated session, for people; nothing if it has no place here. */
@@ -333,6 +332,6 @@ public final class PoundFarm {
     Service service = placed == null ? null : config.service(placed.key());
     return placed == null || service == null
         ? Fields.NONE
-        : ShownPlace.backend(placed, service.backends().get((int) placed.backend()).port(), true);
+        : ShownPlace.localBackend(placed, service.backends().get((int) placed.backend()).port());
   }
 }

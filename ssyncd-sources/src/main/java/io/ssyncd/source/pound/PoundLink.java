@@ -190,7 +190,7 @@ public final class PoundLink implements AutoCloseable {
     }
     if (deafPause(now).isZero()) {
       try {
-        Dump unused = now.dump(true);
+        Dump unused = now.dumpWithCanary();
       } catch (IOException e) {
         log.debug(
             "Farm {}: cannot check whether Pound has resumed sending session events.",

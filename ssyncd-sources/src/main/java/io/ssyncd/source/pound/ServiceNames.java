@@ -37,7 +37,11 @@ record ServiceNames(
    *
    * @param yields whether it stands for another service if that has the same, and no name
    */
-  record Text(String text, boolean yields) {}
+  record Text(String text, boolean yields) {
+    static Text nonYielding(String text) {
+      return new Text(text, /* yields= */ false);
+    }
+  }
 
   /** All of them together: what only services that nobody can tell apart have in common. */
   String all() {
@@ -53,11 +57,11 @@ record ServiceNames(
   List<Text> texts(int number) {
     List<Text> texts = new ArrayList<>();
     if (!name.isEmpty()) {
-      texts.add(new Text("name " + name, false));
+      texts.add(Text.nonYielding("name " + name));
     }
     texts.add(new Text("requests " + requests, !name.isEmpty()));
-    texts.add(new Text("all " + all(), false));
-    texts.add(new Text(number + " " + all(), false));
+    texts.add(Text.nonYielding("all " + all()));
+    texts.add(Text.nonYielding(number + " " + all()));
     return texts;
   }
 

@@ -28,6 +28,16 @@ public final class ShownPlace {
     return backend(session, 0, false);
   }
 
+  /** Describes a service that exists in this host's Pound. */
+  static Fields localService(long listener, long service, @Nullable Long port, String name) {
+    return service(listener, service, port, name, /* here= */ true);
+  }
+
+  /** Describes a backend that exists in this host's Pound. */
+  static Fields localBackend(HttpSession session, long port) {
+    return backend(session, port, /* here= */ true);
+  }
+
   /** A service; no port if that is not known, and no name if it has none. */
   public static Fields service(
       long listener, long service, @Nullable Long port, String name, boolean here) {

@@ -18,12 +18,21 @@ public record RecentAddress(boolean v6, long high, long low) {
   public static RecentAddress of(Bytes address) {
     ByteBuffer bytes = ByteBuffer.wrap(address.toArray());
     return switch (address.length()) {
-      case 4 -> new RecentAddress(false, 0, bytes.getInt() & 0xFFFF_FFFFL);
-      case 16 -> new RecentAddress(true, bytes.getLong(), bytes.getLong());
+      case 4 -> ipv4(bytes.getInt() & 0xFFFF_FFFFL);
+      case 16 -> ipv6(bytes.getLong(), bytes.getLong());
       default ->
           throw new IllegalArgumentException(
               "an IP address must have 4 or 16 bytes, not " + address.length());
     };
+  }
+
+  /** Returns the IPv4 address whose four bytes form this unsigned number. */
+  static RecentAddress ipv4(long address) {
+    return new RecentAddress(/* v6= */ false, 0, address);
+  }
+
+  static RecentAddress ipv6(long high, long low) {
+    return new RecentAddress(/* v6= */ true, high, low);
   }
 
   /** The address in network order: 4 or 16 bytes. */

@@ -51,7 +51,7 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
-    run(new RecentSession(tables, intake, health, writeBack, silence), false);
+    run(new RecentSession(tables, intake, health, writeBack, silence), Mode.INGEST);
   }
 
   @Override
@@ -63,12 +63,14 @@ public final class RecentSource implements SessionSource {
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
     Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
-    run(new RecentSession(tables, packets, new SourceHealth(), new WriteBack(), silence), true);
+    run(
+        new RecentSession(tables, packets, new SourceHealth(), new WriteBack(), silence),
+        Mode.STANDBY);
   }
 
-  private void run(RecentSession started, boolean inStandby) {
+  private void run(RecentSession started, Mode mode) {
     stop();
-    standby = inStandby;
+    standby = mode == Mode.STANDBY;
     session = started;
     Threads.startDaemon("recent-source", started);
     newFlows.start(started::hint);
@@ -178,5 +180,10 @@ public final class RecentSource implements SessionSource {
     } catch (IOException e) {
       return false;
     }
+  }
+
+  private enum Mode {
+    INGEST,
+    STANDBY
   }
 }

@@ -74,7 +74,7 @@ final class RowCursor {
       }
       address = address << 8 | value;
     }
-    return at == to ? new RecentAddress(false, 0, address) : null;
+    return at == to ? RecentAddress.ipv4(address) : null;
   }
 
   private boolean dot(int to) {
@@ -105,6 +105,6 @@ final class RowCursor {
         low = low << 4 | digit;
       }
     }
-    return new RecentAddress(true, high, low);
+    return RecentAddress.ipv6(high, low);
   }
 }

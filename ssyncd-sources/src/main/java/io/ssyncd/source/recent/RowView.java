@@ -11,7 +11,7 @@ public final class RowView {
   static final int MAX_STAMPS = (1 << 16) + 1;
 
   private final JiffiesWidth width;
-  RecentAddress address = new RecentAddress(false, 0, 0);
+  RecentAddress address = RecentAddress.ipv4(0);
   int ttl;
   private long[] ring = new long[32];
 

@@ -13,7 +13,7 @@ final class ScratchTable implements JiffiesReader {
   /** 192.0.2.1 is for documentation (RFC 5737): no packet comes from there. */
   private static final byte[] ADD = "+192.0.2.1\n".getBytes(StandardCharsets.US_ASCII);
 
-  private static final RecentAddress ADDRESS = new RecentAddress(false, 0, 0xC000_0201L);
+  private static final RecentAddress ADDRESS = RecentAddress.ipv4(0xC000_0201L);
 
   private final TableFiles files;
   private final String table;

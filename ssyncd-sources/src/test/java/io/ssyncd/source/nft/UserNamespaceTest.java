@@ -32,7 +32,7 @@ class UserNamespaceTest {
         String rules =
             "add table ip shop; add map ip shop clients { type ipv4_addr : mark; timeout 2m; }";
         Command.run(List.of("nft", rules)).ok();
-        assertThat(events.hear(true).next()).as("the change of rules is reported").isTrue();
+        assertThat(events.awaitEvents().next()).as("the change of rules is reported").isTrue();
 
         MapShape map = maps.find("ip shop clients").orElseThrow();
         long endMs = System.currentTimeMillis() + 100_000;
