@@ -1,6 +1,8 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.CountItem;
+import io.ssyncd.cli.response.RecordView;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
@@ -39,73 +41,76 @@ public final class OldListing {
   }
 
   /** A session of {@code show http}; those of a farm, a listener and a service come together. */
-  public void session(JsonNode item) {
-    String farm = item.path("scope").asText();
+  public void session(JsonNode json) {
+    RecordView item = new RecordView(json);
+    String farm = item.scope();
     if (!farm.equals(scope)) {
       scope = farm;
       listener = -1;
       text("farm:  " + Foreign.shown(farm) + "\n");
     }
-    if (item.path("listener").asLong() != listener) {
-      listener = item.path("listener").asLong();
+    if (item.listener() != listener) {
+      listener = item.listener();
       service = -1;
       text("\thttp Listener: " + listener + "\n");
     }
-    if (item.path("service").asLong() != service) {
-      service = item.path("service").asLong();
+    if (item.service() != service) {
+      service = item.service();
       text(" \t\tService: " + service + "\n");
     }
     bytes(
         "\t\t\tSession: "
             + key(item)
             + " [ "
-            + item.path("lastAccessMs").asLong() / 1000
+            + item.lastAccessMs() / 1000
             + " ] >> "
-            + Foreign.shownBytes(item.path("address").asText())
+            + Foreign.shownBytes(item.address())
             + "\n");
   }
 
-  private String key(JsonNode item) {
-    if (item.path("key").isNull()) {
+  private String key(RecordView item) {
+    if (item.isKeyHidden()) {
       hidden++;
-      return "hidden-" + item.path("name").asText();
+      return "hidden-" + item.name();
     }
-    return Foreign.shownBytes(item.path("key").asText());
+    return Foreign.shownBytes(item.key());
   }
 
   /** An item of {@code show}, of whatever kind. */
-  public void record(JsonNode item) {
-    if (item.has("text")) {
+  public void record(JsonNode json) {
+    RecordView item = new RecordView(json);
+    if (item.hasText()) {
       inWords(item);
-    } else if (item.has("stampsMs")) {
-      entry(item);
+    } else if (item.hasStampsMs()) {
+      entry(json);
     } else {
-      session(item);
+      session(json);
     }
   }
 
   /** A record of a kind that the old daemon did not have, as its kind puts it. */
-  private void inWords(JsonNode item) {
+  private void inWords(RecordView item) {
     table(item);
-    String whose = item.has("key") ? key(item) : item.path("address").asText();
-    String text = item.path("text").asText();
+    String whose = item.hasKey() ? key(item) : item.address();
+    String text = item.text();
     String to = text.startsWith("->") ? " " : ": ";
     bytes(" " + whose + to + Foreign.shownBytes(text) + "\n");
   }
 
   /** An entry of {@code show recent}; those of a table come together. */
-  public void entry(JsonNode item) {
+  public void entry(JsonNode json) {
+    RecordView item = new RecordView(json);
     table(item);
-    StringBuilder line = new StringBuilder(" src: ").append(item.path("address").asText());
-    line.append("ttl: ").append(item.path("ttl").asInt());
-    line.append(" last seen: ").append(item.path("lastSeenMs").asLong());
-    line.append(" old packets: ").append(item.path("stampsMs").size());
-    item.path("stampsMs").forEach(stamp -> line.append(' ').append(stamp.asLong()));
+    StringBuilder line = new StringBuilder(" src: ").append(item.address());
+    line.append("ttl: ").append(item.ttl());
+    line.append(" last seen: ").append(item.lastSeenMs());
+    line.append(" old packets: ").append(item.stampsMs().size());
+    item.stampsMs().forEach(stamp -> line.append(' ').append(stamp));
     text(line.append('\n').toString());
   }
 
-  private void table(JsonNode item) {
-    String table = item.path("scope").asText();
+  private void table(RecordView item) {
+    String table = item.scope();
     if (!table.equals(scope)) {
       scope = table;
       text("# " + Foreign.shown(table) + "\n");
@@ -113,13 +118,14 @@ public final class OldListing {
   }
 
   /** A farm or a table of {@code count}. */
-  public void count(JsonNode item) {
-    String name = Foreign.shown(item.path("scope").asText());
-    if (item.has("services")) {
+  public void count(JsonNode json) {
+    CountItem item = new CountItem(json);
+    String name = Foreign.shown(item.scope());
+    if (item.hasServices()) {
       text("farm:  " + name + "\n");
-      item.path("services").forEach(each -> text(each.path("count").asLong() + "\n"));
+      item.services().forEach(each -> text(each.count() + "\n"));
     } else {
-      text("# " + name + ": " + item.path("count").asLong() + "\n");
+      text("# " + name + ": " + item.count() + "\n");
     }
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.RecordView;
 
 /**
  * Where a session is, for people: services by their names, those without one by their position as
@@ -12,43 +12,36 @@ public final class PlaceText {
   private PlaceText() {}
 
   /** {@code port 443, service web}. */
-  public static String of(JsonNode session) {
+  public static String of(RecordView session) {
     String listener =
-        session.hasNonNull("port")
-            ? "port " + session.path("port").asLong()
-            : "listener #" + session.path("listener").asLong();
+        session.hasPort() ? "port " + session.port() : "listener #" + session.listener();
     return listener + ", service " + service(session) + (isHere(session) ? "" : NOT_HERE);
   }
 
   /** {@code web}. */
-  public static String service(JsonNode session) {
-    return session.hasNonNull("serviceName")
-        ? session.path("serviceName").asText()
-        : "#" + session.path("service").asLong();
+  public static String service(RecordView session) {
+    return session.hasServiceName() ? session.serviceName() : "#" + session.service();
   }
 
   /** {@code 10.0.0.11:8080}, or the mark that stands for it. */
-  public static String backend(JsonNode session) {
-    if (session.has("data")) {
-      return session.path("data").asText();
+  public static String backend(RecordView session) {
+    if (session.hasData()) {
+      return session.data();
     }
-    String address = Foreign.letters(session.path("address").asText());
-    if (session.hasNonNull("backendPort")) {
-      return (address.contains(":") ? "[" + address + "]" : address)
-          + ":"
-          + session.path("backendPort").asLong();
+    String address = Foreign.letters(session.address());
+    if (session.hasBackendPort()) {
+      return (address.contains(":") ? "[" + address + "]" : address) + ":" + session.backendPort();
     }
-    return address.isEmpty() ? "#" + session.path("backend").asLong() : address;
+    return address.isEmpty() ? "#" + session.backend() : address;
   }
 
   /** The same, and whether this host has it, if it has the service. */
-  public static String backendOfService(JsonNode session) {
-    return backend(session)
-        + (isHere(session) && !session.path("backendHere").asBoolean(true) ? NOT_HERE : "");
+  public static String backendOfService(RecordView session) {
+    return backend(session) + (isHere(session) && !session.backendHere() ? NOT_HERE : "");
   }
 
   /** Whether this host has its service. */
-  public static boolean isHere(JsonNode session) {
-    return session.path("serviceHere").asBoolean(true);
+  public static boolean isHere(RecordView session) {
+    return session.serviceHere();
   }
 }

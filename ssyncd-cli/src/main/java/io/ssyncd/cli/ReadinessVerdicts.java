@@ -1,10 +1,13 @@
 package io.ssyncd.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.MemberView.Readiness;
+import io.ssyncd.cli.response.MemberView.Subject;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Summarises the members' readiness in a {@code status} document for people. */
 public final class ReadinessVerdicts {
@@ -12,22 +15,22 @@ public final class ReadinessVerdicts {
   private ReadinessVerdicts() {}
 
   /** Returns whether the daemon reports readiness, which one of release 1.0.0 does not. */
-  public static boolean isReported(JsonNode status) {
-    return status.path("members").findValue("readiness") != null;
+  public static boolean isReported(ClusterView status) {
+    return status.members().stream().anyMatch(MemberView::hasReadiness);
   }
 
   /** Returns a member's readiness as a table cell. */
-  public static String word(JsonNode member) {
-    if (!member.path("reachable").asBoolean()) {
+  public static String word(MemberView member) {
+    if (!member.reachable()) {
       return "UNREACHABLE";
     }
-    if (member.path("witness").asBoolean()) {
+    if (member.witness()) {
       return "votes only";
     }
     if (isInMaintenance(member)) {
       return "maintenance";
     }
-    return switch (member.path("readiness").path("state").asText()) {
+    return switch (member.readiness().state()) {
       case "ready" -> "ready";
       case "catching-up" -> "catching up";
       case "" -> "unknown";
@@ -36,27 +39,25 @@ public final class ReadinessVerdicts {
   }
 
   /** Returns whether the member reports that it is in maintenance mode. */
-  public static boolean isInMaintenance(JsonNode member) {
-    return member
-        .path("readiness")
-        .findValuesAsText("subject")
-        .contains(MemberReadiness.MAINTENANCE);
+  public static boolean isInMaintenance(MemberView member) {
+    return member.readiness().subjects().stream()
+        .anyMatch(subject -> subject.subject().equals(MemberReadiness.MAINTENANCE));
   }
 
-  /** Returns the costliest subject that the operator did not configure, or a missing node. */
-  public static JsonNode worstProblem(JsonNode member) {
-    JsonNode worst = MissingNode.getInstance();
-    for (JsonNode subject : member.path("readiness").path("subjects")) {
-      if (!subject.path("deliberate").asBoolean() && cost(subject) > cost(worst)) {
+  /** Returns the costliest subject that the operator did not configure, if any has a cost. */
+  public static Optional<Subject> worstProblem(MemberView member) {
+    Subject worst = null;
+    for (Subject subject : member.readiness().subjects()) {
+      if (!subject.deliberate() && cost(subject) > (worst == null ? 0 : cost(worst))) {
         worst = subject;
       }
     }
-    return worst;
+    return Optional.ofNullable(worst);
   }
 
   /** An impact that only a later release knows ranks as lost state. */
-  private static int cost(JsonNode subject) {
-    return switch (subject.path("impact").asText("none")) {
+  private static int cost(Subject subject) {
+    return switch (subject.impact()) {
       case "none" -> 0;
       case "delay" -> 1;
       case "not-replicated" -> 3;
@@ -66,22 +67,22 @@ public final class ReadinessVerdicts {
   }
 
   /** Returns one line for each cost of a failover that raises no warning. */
-  public static List<String> plannedCosts(JsonNode status) {
+  public static List<String> plannedCosts(ClusterView status) {
     List<String> lines = new ArrayList<>();
-    for (JsonNode member : status.path("members")) {
-      JsonNode readiness = member.path("readiness");
-      boolean older = !readiness.path("reported").asBoolean(true);
-      for (JsonNode subject : readiness.path("subjects")) {
-        if (older || subject.path("deliberate").asBoolean()) {
+    for (MemberView member : status.members()) {
+      Readiness readiness = member.readiness();
+      boolean older = !readiness.reported();
+      for (Subject subject : readiness.subjects()) {
+        if (older || subject.deliberate()) {
           lines.add(
               "A failover to "
-                  + member.path("name").asText()
+                  + member.name()
                   + " would "
                   + effect(subject)
                   + " ("
-                  + subject.path("subject").asText()
+                  + subject.subject()
                   + "): "
-                  + subject.path("reason").asText()
+                  + subject.reason()
                   + ".");
         }
       }
@@ -90,10 +91,10 @@ public final class ReadinessVerdicts {
   }
 
   /** Returns the cost of a subject as a verb phrase that follows "A failover would". */
-  public static String effect(JsonNode subject) {
-    String name = subject.path("subject").asText();
+  public static String effect(Subject subject) {
+    String name = subject.subject();
     boolean stored = name.startsWith("files") || name.startsWith("dataset");
-    return switch (subject.path("impact").asText()) {
+    return switch (subject.impact()) {
       case "delay" -> "be delayed";
       case "outage" -> "make client requests fail";
       case "not-replicated" -> "stop replication, although clients would still be served";

@@ -1,14 +1,18 @@
 package io.ssyncd.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.FileSetSummary;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import java.util.stream.StreamSupport;
 
 /**
  * The answers that {@code status} begins with, out of its document: a word or two, and why. Who
@@ -24,21 +28,17 @@ public final class Verdicts {
   private Verdicts() {}
 
   /** Who leads. */
-  public static String leader(JsonNode status, UnaryOperator<String> shown) {
-    JsonNode leader = status.path("leader");
-    if (status.path("members").isEmpty()) {
+  public static String leader(ClusterView status, UnaryOperator<String> shown) {
+    Optional<String> leader = status.leader();
+    if (status.members().isEmpty()) {
       return OUTSIDE;
     }
-    if (!leader.isTextual()) {
+    if (leader.isEmpty()) {
       return "NONE";
     }
     String state =
-        members(status)
-            .filter(member -> member.path("name").equals(leader))
-            .map(member -> member.path("state").asText(""))
-            .findFirst()
-            .orElse("");
-    return shown.apply(leader.asText())
+        members(status).filter(status::isLeader).map(MemberView::state).findFirst().orElse("");
+    return shown.apply(leader.get())
         + switch (state) {
           case "INGESTING" -> ", replicating its changes to the other members";
           case "ELECTED", "CAUGHT_UP" -> ", taking over";
@@ -50,12 +50,12 @@ public final class Verdicts {
   }
 
   /** Whether all members hold the same. */
-  public static String sync(JsonNode status, UnaryOperator<String> shown) {
+  public static String sync(StatusResponse status, UnaryOperator<String> shown) {
     long all = members(status).count();
     if (all == 0) {
       return OUTSIDE;
     }
-    if (status.path("inSync").asBoolean()) {
+    if (status.inSync()) {
       return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
     }
     List<String> away = new ArrayList<>();
@@ -63,10 +63,10 @@ public final class Verdicts {
     members(status)
         .forEach(
             member -> {
-              if (!member.path("reachable").asBoolean()) {
-                away.add(shown.apply(member.path("name").asText()));
-              } else if (member.path("lagEntries").asLong(1) > 0) {
-                behind.add(shown.apply(member.path("name").asText()));
+              if (!member.reachable()) {
+                away.add(shown.apply(member.name()));
+              } else if (member.lagEntries().orElse(1) > 0) {
+                behind.add(shown.apply(member.name()));
               }
             });
     if (warnings(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
@@ -75,7 +75,7 @@ public final class Verdicts {
     if (!away.isEmpty()) {
       return "NOT IN SYNC: cannot reach " + names(away);
     }
-    if (!status.path("quorum").asBoolean()) {
+    if (!status.quorum()) {
       return "NOT IN SYNC: no change can be committed without a quorum";
     }
     return behind.isEmpty()
@@ -84,8 +84,8 @@ public final class Verdicts {
   }
 
   /** How many more members may fail. */
-  public static String quorum(JsonNode status) {
-    if (status.path("members").isEmpty()) {
+  public static String quorum(ClusterView status) {
+    if (status.members().isEmpty()) {
       return OUTSIDE;
     }
     long voters = voters(status).count();
@@ -96,7 +96,7 @@ public final class Verdicts {
             + " voters reachable, "
             + needed(status)
             + " needed";
-    if (!status.path("quorum").asBoolean()) {
+    if (!status.quorum()) {
       return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
     }
     long aside = outOfService(status);
@@ -108,84 +108,78 @@ public final class Verdicts {
   }
 
   /** Returns how many more members may fail while a quorum and one balancer remain. */
-  public static long spareMembers(JsonNode status) {
-    long serving =
-        members(status)
-            .filter(m -> m.path("reachable").asBoolean() && !m.path("witness").asBoolean())
-            .count();
+  public static long spareMembers(ClusterView status) {
+    long serving = members(status).filter(m -> m.reachable() && !m.witness()).count();
     return Math.min(reachableVoters(status) - needed(status), serving - outOfService(status) - 1);
   }
 
   /** Returns whether the reachable voters could form a quorum. */
-  public static boolean enoughVotersAreReachable(JsonNode status) {
+  public static boolean enoughVotersAreReachable(ClusterView status) {
     return reachableVoters(status) >= needed(status);
   }
 
-  private static long needed(JsonNode status) {
+  private static long needed(ClusterView status) {
     return voters(status).count() / 2 + 1;
   }
 
-  private static long reachableVoters(JsonNode status) {
-    return voters(status).filter(m -> m.path("reachable").asBoolean()).count();
+  private static long reachableVoters(ClusterView status) {
+    return voters(status).filter(MemberView::reachable).count();
   }
 
-  private static Stream<JsonNode> voters(JsonNode status) {
-    return members(status).filter(m -> m.path("voter").asBoolean(true));
+  private static Stream<MemberView> voters(ClusterView status) {
+    return members(status).filter(MemberView::voter);
   }
 
   /**
    * Counts the reachable members that an operator has taken out of service. A 1.0.0 daemon does not
    * name the member in a field, so each of its warnings counts.
    */
-  private static long outOfService(JsonNode status) {
+  private static long outOfService(ClusterView status) {
     return warnings(status, WarningCatalogue.OUT_OF_SERVICE)
         .map(WarningField.MEMBER::of)
         .filter(name -> name == null || isReachable(status, name))
         .count();
   }
 
-  private static boolean isReachable(JsonNode status, String name) {
-    return members(status)
-        .anyMatch(m -> m.path("name").asText().equals(name) && m.path("reachable").asBoolean());
+  private static boolean isReachable(ClusterView status, String name) {
+    return members(status).anyMatch(m -> m.name().equals(name) && m.reachable());
   }
 
   /** Whether all members hold the same files, where there are sets of them. */
-  public static String files(JsonNode status, UnaryOperator<String> shown) {
+  public static String files(StatusResponse status, UnaryOperator<String> shown) {
     List<String> apart = new ArrayList<>();
-    for (JsonNode set : status.path("files")) {
-      if (!set.path("equal").asBoolean()) {
+    for (FileSetSummary set : status.files()) {
+      if (!set.equal()) {
         List<String> members = new ArrayList<>();
-        set.path("apart").forEach(member -> members.add(shown.apply(member.asText())));
+        set.apart().forEach(member -> members.add(shown.apply(member)));
         apart.add(
-            shown.apply(set.path("name").asText())
-                + (set.path("number").isNull()
+            shown.apply(set.name())
+                + (set.isUnpublished()
                     ? " has no published version yet"
                     : " differs on " + names(members)));
       }
     }
-    int all = status.path("files").size();
+    int all = status.files().size();
     return apart.isEmpty()
         ? (all == 1 ? "1 file set is" : all + " file sets are") + " equal on all members"
         : "NOT EQUAL: " + names(apart) + "; see ssyncdctl files status";
   }
 
   /** For whom an upgrade of the cluster waits. */
-  public static String upgrade(JsonNode status, UnaryOperator<String> shown) {
+  public static String upgrade(StatusResponse status, UnaryOperator<String> shown) {
     List<String> awaited = new ArrayList<>();
-    status.path("awaited").forEach(member -> awaited.add(shown.apply(member.asText())));
+    status.awaited().forEach(member -> awaited.add(shown.apply(member)));
     return "waiting for "
         + names(awaited)
         + "; do not change pound.cfg until all members run this release";
   }
 
-  private static Stream<Warning> warnings(JsonNode status, WarningCatalogue entry) {
-    return StreamSupport.stream(status.path("warnings").spliterator(), false)
-        .map(WarningsJson::read)
-        .filter(entry::matches);
+  private static Stream<Warning> warnings(ClusterView status, WarningCatalogue entry) {
+    return status.warnings().stream().map(WarningView::toWarning).filter(entry::matches);
   }
 
-  private static Stream<JsonNode> members(JsonNode status) {
-    return StreamSupport.stream(status.path("members").spliterator(), false);
+  private static Stream<MemberView> members(ClusterView status) {
+    return status.members().stream();
   }
 
   /** Joins names with commas, and counts those beyond the third. */

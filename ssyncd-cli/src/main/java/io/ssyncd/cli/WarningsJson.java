@@ -1,14 +1,11 @@
 package io.ssyncd.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 
 /** The {@code warnings} list of the JSON documents: a contract with scripts. */
 public final class WarningsJson {
@@ -31,14 +28,5 @@ public final class WarningsJson {
     ObjectNode fields = node.putObject("fields");
     warning.fields().forEach(fields::put);
     return node;
-  }
-
-  /** Decodes one warning. That of a 1.0.0 daemon has no fields. */
-  public static Warning read(JsonNode node) {
-    Map<String, String> fields = new HashMap<>();
-    for (Map.Entry<String, JsonNode> field : node.path("fields").properties()) {
-      fields.put(field.getKey(), field.getValue().asText());
-    }
-    return new Warning(node.path("code").asText(), node.path("text").asText(), fields);
   }
 }

@@ -1,6 +1,5 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
@@ -28,9 +27,9 @@ final class Ages {
   }
 
   /** How long ago, in one unit; a dash for none. */
-  static String ago(JsonNode time, Instant now) {
+  static String ago(String time, Instant now) {
     try {
-      return ago(Duration.between(Instant.parse(time.asText("")), now));
+      return ago(Duration.between(Instant.parse(time), now));
     } catch (DateTimeParseException none) {
       return "-";
     }
@@ -42,8 +41,8 @@ final class Ages {
   }
 
   /** To the second, such as {@code 2026-01-01T00:00:00Z}. */
-  static String second(JsonNode time) {
-    return time.asText("-").replaceFirst("\\.\\d+Z$", "Z");
+  static String second(String time) {
+    return time.replaceFirst("\\.\\d+Z$", "Z");
   }
 
   /** Likewise, of milliseconds since 1970. */

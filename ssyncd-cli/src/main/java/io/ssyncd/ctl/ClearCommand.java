@@ -1,8 +1,8 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.ClearResponse;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -65,7 +65,8 @@ final class ClearCommand extends BaseCommand {
       context.printVersionedJson(answer.result());
     } else {
       context.err().println("Cleared " + what + ".");
-      for (Map.Entry<String, JsonNode> table : answer.result().path("emptied").properties()) {
+      for (Map.Entry<String, Long> table :
+          new ClearResponse(answer.result()).emptied().entrySet()) {
         context
             .err()
             .println(
@@ -73,7 +74,7 @@ final class ClearCommand extends BaseCommand {
                     + " "
                     + Foreign.shown(table.getKey())
                     + ": "
-                    + table.getValue().asLong()
+                    + table.getValue()
                     + " "
                     + nouns.cleared());
       }

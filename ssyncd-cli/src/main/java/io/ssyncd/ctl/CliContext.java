@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.ProgressItem;
+import io.ssyncd.cli.response.SearchResponse;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -98,7 +100,7 @@ final class CliContext {
   /** Sends a request, and shows the steps that the daemon streams on the progress line. */
   Answer sendWithProgress(ObjectNode request, String activity) throws ControlException {
     try (Progress progress = progress(activity)) {
-      return send(request, item -> progress.at(item.path("step").asText()));
+      return send(request, item -> progress.at(new ProgressItem(item).step()));
     }
   }
 
@@ -186,7 +188,7 @@ final class CliContext {
 
   /** Prints a warning if the daemon excluded secret session keys from a search. */
   void warnIfSecretsSkipped(JsonNode result) {
-    if (result.path("secretsSkipped").asBoolean()) {
+    if (new SearchResponse(result).secretsSkipped()) {
       err.println(
           "ssyncdctl: Secret session keys were not searched. Only root and the group in"
               + " control.secrets may search them.\n"

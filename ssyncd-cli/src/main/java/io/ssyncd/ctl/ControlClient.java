@@ -1,8 +1,7 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ReplyLine;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Role;
 import java.io.BufferedReader;
@@ -145,20 +144,16 @@ final class ControlClient {
       throws IOException, ControlException {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       silence.heard();
-      JsonNode node = JsonText.read(line);
-      if (node.get("item") instanceof ObjectNode item) {
+      ReplyLine reply = new ReplyLine(JsonText.read(line));
+      ObjectNode item = reply.item();
+      if (item != null) {
         items.take(item);
-      } else if (node.hasNonNull("error")) {
+      } else if (reply.hasError()) {
         throw new ControlException(
-            node.path("exit").asInt(Exit.INTERNAL),
-            ControlException.REFUSED,
-            node.path("error").asText());
+            reply.exitOr(Exit.INTERNAL), ControlException.REFUSED, reply.error());
       } else {
-        ObjectNode result =
-            node.get("result") instanceof ObjectNode object
-                ? object
-                : JsonNodeFactory.instance.objectNode();
-        return new Answer(node.path("exit").asInt(Exit.INTERNAL), result);
+
+        return new Answer(reply.exitOr(Exit.INTERNAL), reply.result());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");

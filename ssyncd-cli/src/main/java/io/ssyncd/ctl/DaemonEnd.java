@@ -1,6 +1,6 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.HandoverResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,10 +19,9 @@ final class DaemonEnd {
    *
    * @param answer may name the process, and how much longer it can take
    */
-  static void await(CliContext context, JsonNode answer) {
-    long pid = answer.path("pid").asLong();
-    long until =
-        System.nanoTime() + MOST.plusSeconds(answer.path("delaySeconds").asLong()).toNanos();
+  static void await(CliContext context, HandoverResponse answer) {
+    long pid = answer.pid();
+    long until = System.nanoTime() + MOST.plusSeconds(answer.delaySeconds()).toNanos();
     try (Progress unused = context.progress("waiting for the daemon to exit")) {
       while (pid > 0 && runs(pid) && System.nanoTime() - until < 0) {
         Thread.sleep(POLL.toMillis());

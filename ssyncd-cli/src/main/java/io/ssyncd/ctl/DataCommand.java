@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.DataStatusResponse;
 import picocli.CommandLine.Command;
 
 /** {@code data}; alone it is {@code data status}. */
@@ -23,6 +24,7 @@ final class DataCommand extends BaseCommand {
   /** Prints how a set stands; without a name, all. */
   static int status(CliContext context, String set) throws ControlException {
     return context.print(
-        context.send(CliContext.newRequest("data-status").put("set", set)), DataText::status);
+        context.send(CliContext.newRequest("data-status").put("set", set)),
+        json -> DataText.status(new DataStatusResponse(json)));
   }
 }

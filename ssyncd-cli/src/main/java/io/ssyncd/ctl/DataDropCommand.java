@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -44,6 +45,8 @@ final class DataDropCommand extends BaseCommand {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
-    return context.print(context.sendWithProgress(request, "dropping " + name), DataText::dropped);
+    return context.print(
+        context.sendWithProgress(request, "dropping " + name),
+        json -> DataText.dropped(new DataActionResponse(json)));
   }
 }

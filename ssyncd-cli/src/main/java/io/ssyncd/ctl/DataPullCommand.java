@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -26,6 +27,9 @@ final class DataPullCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-pull").put("set", set);
     return context.print(
         context.sendWithProgress(request, "pulling " + set),
-        end -> DataText.reached(end, "this member's replica is now at snapshot generation"));
+        json ->
+            DataText.reached(
+                new DataActionResponse(json),
+                "this member's replica is now at snapshot generation"));
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -26,6 +27,8 @@ final class DataSnapshotCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-snapshot").put("set", set);
     return context.print(
         context.sendWithProgress(request, "taking a snapshot of " + set),
-        end -> DataText.reached(end, "the newest snapshot of the dataset is"));
+        json ->
+            DataText.reached(
+                new DataActionResponse(json), "the newest snapshot of the dataset is"));
   }
 }

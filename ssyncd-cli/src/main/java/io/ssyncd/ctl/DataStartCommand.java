@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -39,9 +40,9 @@ final class DataStartCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-start").put("set", set).put("force", force);
     return context.print(
         context.sendWithProgress(request, "starting " + set),
-        end ->
+        json ->
             DataText.reached(
-                end,
+                new DataActionResponse(json),
                 "the dataset is now live (writable) on this member; replication starts from"
                     + " snapshot"));
   }

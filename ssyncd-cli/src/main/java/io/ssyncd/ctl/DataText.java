@@ -1,7 +1,11 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DataStatusResponse;
+import io.ssyncd.cli.response.DataStatusResponse.Dataset;
+import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
+import io.ssyncd.cli.response.DataStatusResponse.Generation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,20 +16,20 @@ final class DataText {
   private DataText() {}
 
   /** {@code data status}. */
-  static String status(JsonNode status) {
+  static String status(DataStatusResponse status) {
     List<String> sets = new ArrayList<>();
-    status.path("sets").forEach(set -> sets.add(set(set)));
+    status.sets().forEach(set -> sets.add(set(set)));
     return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
-  private static String set(JsonNode set) {
+  private static String set(Dataset set) {
     StringBuilder out = new StringBuilder();
-    if (set.hasNonNull("live")) {
-      out.append(Prose.of("", "  ", where(set) + newest(set.path("generations"))));
-      if (!set.path("origin").asText().isEmpty()) {
-        out.append(Prose.of("  ", "  ", set.path("origin").asText()));
+    if (set.isStarted()) {
+      out.append(Prose.of("", "  ", where(set) + newest(set.generations())));
+      if (!set.origin().isEmpty()) {
+        out.append(Prose.of("  ", "  ", set.origin()));
       }
-      if (!set.path("copies").isEmpty()) {
+      if (!set.copies().isEmpty()) {
         out.append('\n').append(copies(set));
       }
     } else {
@@ -34,44 +38,40 @@ final class DataText {
               "",
               "  ",
               where(set) + ". Move leadership to the host with the data. On that host, run:"));
-      out.append(Prose.of("  ", "  ", "ssyncdctl data start " + set.path("name").asText()));
+      out.append(Prose.of("  ", "  ", "ssyncdctl data start " + set.name()));
     }
-    for (JsonNode name : set.path("failing")) {
+    for (String name : set.failing()) {
       out.append(
           Prose.of(
               "! ",
               "  ",
               "A dataset operation is failing on "
-                  + name.asText()
+                  + name
                   + ". Run ssyncdctl status on that member for the reason."));
     }
-    for (JsonNode name : set.path("aside")) {
-      out.append(Prose.of("! Preserved copy on this host: ", "  ", name.asText()));
+    for (String name : set.preservedCopies()) {
+      out.append(Prose.of("! Preserved copy on this host: ", "  ", name));
     }
     return out.toString();
   }
 
-  private static String where(JsonNode set) {
-    String name = set.path("name").asText();
-    if (!set.hasNonNull("live")) {
+  private static String where(Dataset set) {
+    String name = set.name();
+    if (!set.isStarted()) {
       return name + ": NOT STARTED";
     }
-    return name
-        + (set.path("serving").asBoolean() ? ": live on " : ": NOT LIVE, was last live on ")
-        + set.path("live").asText();
+    return name + (set.serving() ? ": live on " : ": NOT LIVE, was last live on ") + set.live();
   }
 
-  private static String newest(JsonNode generations) {
-    JsonNode last = generations.path(generations.size() - 1);
-    return generations.isEmpty()
-        ? ""
-        : ", newest snapshot "
-            + last.path("name").asText()
-            + " taken at "
-            + Ages.second(last.path("at"));
+  private static String newest(List<Generation> generations) {
+    if (generations.isEmpty()) {
+      return "";
+    }
+    Generation last = generations.get(generations.size() - 1);
+    return ", newest snapshot " + last.name() + " taken at " + Ages.second(last.at());
   }
 
-  private static Grid copies(JsonNode set) {
+  private static Grid copies(Dataset set) {
     Grid grid =
         Grid.of(
             Grid.left("MEMBER", 18),
@@ -80,55 +80,53 @@ final class DataText {
             Grid.left("GENERATION", 20),
             Grid.right("AGE", 11),
             Grid.right("BYTES BEHIND", 13));
-    for (JsonNode copy : set.path("copies")) {
+    for (DatasetReplica copy : set.copies()) {
       grid.row(
-          copy.path("member").asText(),
-          copy.path("reachable").asBoolean() ? "yes" : "NO",
-          copy.path("state").asText(),
-          copy.path("holds").asText("-"),
+          copy.member(),
+          copy.reachable() ? "yes" : "NO",
+          copy.state(),
+          copy.generation(),
           age(copy).orElse("-"),
-          copy.path("bytesBehind").asLong());
+          copy.bytesBehind());
     }
     return grid;
   }
 
-  private static Optional<String> age(JsonNode copy) {
-    return copy.hasNonNull("ageSeconds")
-        ? Optional.of(Ages.of(Duration.ofSeconds(copy.path("ageSeconds").asLong())))
+  private static Optional<String> age(DatasetReplica copy) {
+    return copy.hasAgeSeconds()
+        ? Optional.of(Ages.of(Duration.ofSeconds(copy.ageSeconds())))
         : Optional.empty();
   }
 
   /** A set in one sentence, for {@code status}. */
-  static String brief(JsonNode set) {
+  static String brief(Dataset set) {
     StringBuilder out = new StringBuilder(where(set));
-    if (set.hasNonNull("live")) {
-      for (JsonNode copy : set.path("copies")) {
-        String state = copy.path("state").asText();
+    if (set.isStarted()) {
+      for (DatasetReplica copy : set.copies()) {
+        String state = copy.state();
         out.append("; ")
-            .append(copy.path("member").asText())
+            .append(copy.member())
             .append(
                 state.equals("none")
                     ? " has no replica"
                     : state.equals("same") ? " up to date" : " " + state)
             .append(age(copy).map(age -> ", " + age + " old").orElse(""))
-            .append(copy.path("reachable").asBoolean() ? "" : ", unreachable");
+            .append(copy.reachable() ? "" : ", unreachable");
       }
     }
     return out.toString();
   }
 
   /** {@code data start}, {@code snapshot} and {@code pull}. */
-  static String reached(JsonNode end, String words) {
-    return Prose.of(
-        "", "  ", end.path("set").asText() + ": " + words + " " + end.path("generation").asText());
+  static String reached(DataActionResponse end, String words) {
+    return Prose.of("", "  ", end.set() + ": " + words + " " + end.generation());
   }
 
   /** {@code data drop}. */
-  static String dropped(JsonNode end) {
-    String did = end.path("dryRun").asBoolean() ? "would destroy " : "destroyed ";
+  static String dropped(DataActionResponse end) {
+    String did = end.dryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
-    end.path("dropped")
-        .forEach(place -> out.append(did).append(Foreign.shown(place.asText())).append('\n'));
+    end.dropped().forEach(place -> out.append(did).append(Foreign.shown(place)).append('\n'));
     return out.toString();
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DiffResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -44,6 +45,6 @@ final class DiffCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
     Answer answer = context.sendLongRunning(request.put("limit", limit), "comparing");
-    return context.print(answer, DiffText::of);
+    return context.print(answer, json -> DiffText.of(new DiffResponse(json)));
   }
 }

@@ -1,87 +1,89 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.PlaceText;
+import io.ssyncd.cli.response.DiffResponse;
+import io.ssyncd.cli.response.DiffResponse.RecordPair;
+import io.ssyncd.cli.response.DiffResponse.ScopeDiff;
+import io.ssyncd.cli.response.RecordView;
 import java.time.Instant;
 
 /** {@code diff} for people. */
 final class DiffText {
   private DiffText() {}
 
-  static String of(JsonNode diff) {
+  static String of(DiffResponse diff) {
     StringBuilder out = new StringBuilder();
-    String first = Foreign.shown(diff.path("members").path(0).asText());
-    String second = Foreign.shown(diff.path("members").path(1).asText());
+    String first = Foreign.shown(diff.firstMember());
+    String second = Foreign.shown(diff.secondMember());
     line(
         out,
         "Comparison at log index %d of %s and %s: %s",
-        diff.path("index").asLong(),
+        diff.index(),
         first,
         second,
-        diff.path("result").asText());
+        diff.result());
     line(out, "");
     line(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
-    for (JsonNode scope : diff.path("scopes")) {
+    for (ScopeDiff scope : diff.scopes()) {
       line(
           out,
           "%-8s %-26s %12d %12d  %s",
-          scope.path("kind").asText(),
-          Foreign.shown(scope.path("scope").asText()),
-          scope.path("records").path(0).asLong(),
-          scope.path("records").path(1).asLong(),
-          scope.path("result").asText());
+          scope.kind(),
+          Foreign.shown(scope.scope()),
+          scope.firstCount(),
+          scope.secondCount(),
+          scope.result());
     }
-    for (JsonNode rest : diff.path("rest")) {
-      line(out, "%s", Foreign.shown(rest.asText()));
+    for (String rest : diff.rest()) {
+      line(out, "%s", Foreign.shown(rest));
     }
-    for (JsonNode record : diff.path("records")) {
-      JsonNode one = record.path("first");
-      JsonNode two = record.path("second");
+    for (RecordPair record : diff.records()) {
+      RecordView one = record.first();
+      RecordView two = record.second();
       line(out, "");
       line(out, "%s", where(one.isNull() ? two : one));
       line(out, "  %s: %s", first, what(one));
       line(out, "  %s: %s", second, what(two));
     }
-    if (diff.path("more").asBoolean()) {
+    if (diff.more()) {
       line(out, "");
       line(out, "More records differ. Raise --limit to list them.");
     }
     return out.toString();
   }
 
-  private static String where(JsonNode record) {
-    String scope =
-        record.path("kind").asText() + " " + Foreign.shown(record.path("scope").asText()) + ": ";
-    if (!record.has("key")) {
-      return scope + record.path("address").asText();
+  private static String where(RecordView record) {
+    String scope = record.kind() + " " + Foreign.shown(record.scope()) + ": ";
+    if (!record.hasKey()) {
+      return scope + record.address();
     }
-    String name = record.hasNonNull("name") ? ", session " + record.path("name").asText() : "";
+    String name = record.hasName() ? ", session " + record.name() : "";
     return scope
-        + (record.has("listener") ? Foreign.shown(PlaceText.of(record)) + name + ", " : "")
+        + (record.hasListener() ? Foreign.shown(PlaceText.of(record)) + name + ", " : "")
         + "key "
-        + (record.hasNonNull("key") ? Foreign.shown(record.path("key").asText()) : "(not shown)");
+        + (record.hasVisibleKey() ? Foreign.shown(record.key()) : "(not shown)");
   }
 
-  private static String what(JsonNode record) {
+  private static String what(RecordView record) {
     if (record.isNull()) {
       return "-";
     }
-    if (record.has("text")) {
-      return Foreign.shown(record.path("text").asText());
+    if (record.hasText()) {
+      return Foreign.shown(record.text());
     }
-    if (record.has("stampsMs")) {
+    if (record.hasStampsMs()) {
       return "ttl "
-          + record.path("ttl").asInt()
+          + record.ttl()
           + ", "
-          + record.path("stampsMs").size()
+          + record.stampsMs().size()
           + " hits, last seen "
-          + Instant.ofEpochMilli(record.path("lastSeenMs").asLong());
+          + Instant.ofEpochMilli(record.lastSeenMs());
     }
     return "backend "
         + Foreign.shown(PlaceText.backendOfService(record))
         + ", last access "
-        + Instant.ofEpochMilli(record.path("lastAccessMs").asLong());
+        + Instant.ofEpochMilli(record.lastAccessMs());
   }
 
   private static void line(StringBuilder out, String format, Object... values) {

@@ -1,8 +1,9 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.DigestResponse;
+import io.ssyncd.cli.response.DigestResponse.MemberDigest;
+import io.ssyncd.cli.response.DigestResponse.ScopeDigests;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,35 +33,32 @@ final class DigestCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Answer answer = context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
-    return context.print(answer, DigestCommand::text);
+    return context.print(answer, json -> DigestCommand.text(new DigestResponse(json)));
   }
 
-  static String text(JsonNode report) {
+  static String text(DigestResponse report) {
     StringBuilder out = new StringBuilder();
-    out.append("Comparison at log index ").append(report.path("index").asLong()).append(": ");
-    out.append(Foreign.shown(report.path("result").asText())).append("\n\n");
+    out.append("Comparison at log index ").append(report.index()).append(": ");
+    out.append(Foreign.shown(report.result())).append("\n\n");
     line(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    row(out, "all", "", report.path("members"));
-    for (JsonNode scope : report.path("scopes")) {
-      row(
-          out,
-          scope.path("kind").asText(),
-          Foreign.shown(scope.path("scope").asText()),
-          scope.path("members"));
+    row(out, "all", "", report.members());
+    for (ScopeDigests scope : report.scopes()) {
+      row(out, scope.kind(), Foreign.shown(scope.scope()), scope.members());
     }
     return out.toString();
   }
 
   /** What most have, and then who has it and who has not. */
-  private static void row(StringBuilder out, String kind, String scope, JsonNode members) {
-    JsonNode right = MissingNode.getInstance();
+  private static void row(
+      StringBuilder out, String kind, String scope, List<MemberDigest> members) {
+    MemberDigest right = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
-    for (JsonNode member : members) {
-      String result = member.path("result").asText();
-      right = right.isMissingNode() && result.equals("equal") ? member : right;
+    for (MemberDigest member : members) {
+      String result = member.result();
+      right = right == null && result.equals("equal") ? member : right;
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
-          .add(Foreign.shown(member.path("name").asText()) + (isOff(member) ? held(member) : ""));
+          .add(Foreign.shown(member.name()) + (isOff(member) ? held(member) : ""));
     }
     String results =
         byResult.entrySet().stream()
@@ -70,19 +68,18 @@ final class DigestCommand extends BaseCommand {
         out,
         kind,
         scope,
-        right.hasNonNull("records") ? right.path("records").asText() : "",
-        right.hasNonNull("digest") ? right.path("digest").asText() : "-",
+        right != null && right.hasRecords() ? Long.toString(right.records()) : "",
+        right != null && right.hasDigest() ? right.digest() : "-",
         results);
   }
 
-  private static boolean isOff(JsonNode member) {
-    return member.path("result").asText().equals("differs");
+  private static boolean isOff(MemberDigest member) {
+    return member.result().equals("differs");
   }
 
-  private static String held(JsonNode member) {
-    String records =
-        member.hasNonNull("records") ? member.path("records").asText() + " records, " : "";
-    return " (" + records + member.path("digest").asText() + ")";
+  private static String held(MemberDigest member) {
+    String records = member.hasRecords() ? member.records() + " records, " : "";
+    return " (" + records + member.digest() + ")";
   }
 
   private static void line(StringBuilder out, Object... columns) {

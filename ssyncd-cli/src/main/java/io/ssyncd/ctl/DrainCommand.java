@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -50,20 +51,21 @@ final class DrainCommand extends BaseCommand {
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
     Answer answer = context.sendWithProgress(request, "draining");
-    DaemonEnd.await(context, answer.result());
+    HandoverResponse handover = new HandoverResponse(answer.result());
+    DaemonEnd.await(context, handover);
     if (context.isJson()) {
       context.printJson(answer.result());
-    } else if (answer.result().hasNonNull("successor")) {
+    } else if (handover.hasSuccessor()) {
       context.printUtf8(
-          Foreign.shown(answer.result().path("successor").asText())
+          Foreign.shown(handover.successor())
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
       context.printUtf8(
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    if (answer.result().hasNonNull("forced")) {
-      context.err().println(Foreign.shown(answer.result().path("forced").asText()));
+    if (handover.hasForced()) {
+      context.err().println(Foreign.shown(handover.forced()));
     }
     return answer.exit();
   }

@@ -1,6 +1,10 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.Sink;
+import io.ssyncd.cli.response.WriteResponse.ScopeReport;
 import io.ssyncd.session.Feed;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -17,17 +21,17 @@ final class FeedsText {
   static final String HEADING = "FARM, TABLE OR MAP";
 
   private final StringBuilder out = new StringBuilder();
-  private final JsonNode status;
+  private final StatusResponse status;
   private final Instant now;
   private final int mostRows;
 
-  private FeedsText(JsonNode status, Instant now, int mostRows) {
+  private FeedsText(StatusResponse status, Instant now, int mostRows) {
     this.status = status;
     this.now = now;
     this.mostRows = mostRows;
   }
 
-  static String of(JsonNode status, Instant now, int mostRows, boolean verbose) {
+  static String of(StatusResponse status, Instant now, int mostRows, boolean verbose) {
     FeedsText text = new FeedsText(status, now, mostRows);
     text.feeds(verbose);
     if (verbose) {
@@ -37,11 +41,9 @@ final class FeedsText {
   }
 
   /** A farm or table: how it is collected and written is shown where this node knows it. */
-  private record Row(String name, long records, JsonNode source, JsonNode sink) {
+  private record Row(String name, long records, SourceView source, Sink sink) {
     boolean isTrouble() {
-      return !source.isMissingNode()
-          && source.path("started").asBoolean()
-          && (!source.path("connected").asBoolean() || sink.hasNonNull("lastError"));
+      return !source.isAbsent() && source.started() && (!source.connected() || sink.hasLastError());
     }
   }
 
@@ -72,16 +74,16 @@ final class FeedsText {
   }
 
   private static String localState(Row row) {
-    if (row.source().isMissingNode()) {
+    if (row.source().isAbsent()) {
       return "";
     }
-    if (!row.source().path("started").asBoolean()) {
+    if (!row.source().started()) {
       return "replication stopped";
     }
-    if (!row.source().path("connected").asBoolean()) {
+    if (!row.source().connected()) {
       return "NOT CONNECTED";
     }
-    return row.sink().hasNonNull("lastError") ? "WRITE FAILED; see --verbose" : "OK";
+    return row.sink().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
   }
 
   private Grid details(List<Row> rows) {
@@ -95,89 +97,84 @@ final class FeedsText {
             Grid.right("EVENTS", 9),
             Grid.right("LAST WRITE", 10));
     for (Row row : rows) {
-      boolean fed = !row.source().isMissingNode();
+      boolean fed = !row.source().isAbsent();
       grid.row(
           row.name(),
           row.records(),
-          !fed ? "" : row.source().path("connected").asBoolean() ? "up" : "DOWN",
+          !fed ? "" : row.source().connected() ? "up" : "DOWN",
           !fed ? "" : ingest(row.source()),
-          !fed ? "" : row.sink().path("state").asText(),
-          fed ? MembersText.number(row.source().path("events")) : "",
-          fed ? Ages.ago(row.sink().path("lastWrite"), now) : "");
+          !fed ? "" : row.sink().state(),
+          fed ? MembersText.number(row.source().events()) : "",
+          fed ? Ages.ago(row.sink().lastWrite(), now) : "");
     }
     return grid;
   }
 
   /** Returns whether a source covers all tables or maps of its kind. */
-  static boolean coversAll(JsonNode source) {
-    return source.path("scope").asText().equals(Feed.ALL_TABLES)
-        && !source.path("kind").asText().equals(KindWord.HTTP);
+  static boolean coversAll(ScopeView source) {
+    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(KindWord.HTTP);
   }
 
   /** Names a farm, table or map, or all of a kind as {@code nft (all maps)}. */
-  static String label(JsonNode source) {
-    String kind = source.path("kind").asText();
+  static String label(ScopeView source) {
+    String kind = source.kind();
     return coversAll(source) ? kind + " (" + Nouns.of(kind).all() + ")" : Rates.name(source);
   }
 
-  private static String ingest(JsonNode source) {
-    if (source.path("ingesting").asBoolean()) {
+  private static String ingest(SourceView source) {
+    if (source.ingesting()) {
       return "yes";
     }
-    return source.path("started").asBoolean() ? "no" : "stopped";
+    return source.started() ? "no" : "stopped";
   }
 
   private List<Row> rows() {
-    Map<String, JsonNode> held = new TreeMap<>();
-    JsonNode sessions = status.path("sessions");
-    for (Map.Entry<String, JsonNode> kind : sessions.properties()) {
-      for (Map.Entry<String, JsonNode> scope : kind.getValue().properties()) {
+    Map<String, Long> held = new TreeMap<>();
+    Map<String, Map<String, Long>> sessions = status.recordCounts();
+    for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
+      for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
         held.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
       }
     }
     List<Row> rows = new ArrayList<>();
-    JsonNode sources = status.path("sources");
+    List<SourceView> sources = status.sources();
     for (int i = 0; i < sources.size(); i++) {
-      JsonNode source = sources.get(i);
-      String kind = source.path("kind").asText();
+      SourceView source = sources.get(i);
+      String kind = source.kind();
       String name = Rates.name(source);
-      JsonNode records = held.remove(name);
+      Long records = held.remove(name);
       // One feed brings all tables of a kind; a farm may be called so.
       boolean all = coversAll(source);
       rows.add(
           new Row(
               label(source),
-              all ? total(sessions.path(kind)) : records == null ? 0 : records.asLong(),
+              all ? total(sessions.getOrDefault(kind, Map.of())) : records == null ? 0 : records,
               source,
-              status.path("sinks").path(i)));
+              status.sinkAt(i)));
     }
     held.forEach(
-        (name, records) -> rows.add(new Row(name, records.asLong(), missing(), missing())));
+        (name, records) -> rows.add(new Row(name, records, SourceView.absent(), Sink.absent())));
     return rows;
   }
 
-  private static JsonNode missing() {
-    return com.fasterxml.jackson.databind.node.MissingNode.getInstance();
-  }
-
-  private static long total(JsonNode counts) {
+  private static long total(Map<String, Long> counts) {
     long total = 0;
-    for (JsonNode count : counts) {
-      total += count.asLong();
+    for (long count : counts.values()) {
+      total += count;
     }
     return total;
   }
 
   private void notAdopted() {
-    for (JsonNode source : status.path("sources")) {
-      if (source.path("notAdopted").asLong() > 0) {
+    for (SourceView source : status.sources()) {
+      if (source.notAdopted() > 0) {
         out.append(
             Prose.of(
                 "",
                 "  ",
                 Rates.name(source)
                     + ": "
-                    + source.path("notAdopted").asLong()
+                    + source.notAdopted()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -196,17 +193,17 @@ final class FeedsText {
             Grid.right("REFUSED", 7),
             Grid.right("MISMATCH", 8));
     int rows = 0;
-    for (JsonNode sink : status.path("sinks")) {
-      for (JsonNode report : sink.path("lastReport")) {
+    for (Sink sink : status.sinks()) {
+      for (ScopeReport report : sink.lastReport()) {
         if (rows++ < mostRows) {
           grid.row(
-              Ages.second(sink.path("lastWrite")),
+              Ages.second(sink.lastWrite()),
               Rates.name(report),
-              MembersText.number(report.path("applied")),
-              MembersText.number(report.path("unchanged")),
-              MembersText.number(report.path("removed")),
-              MembersText.number(report.path("refused")),
-              MembersText.number(report.path("mismatched")));
+              MembersText.number(report.applied()),
+              MembersText.number(report.unchanged()),
+              MembersText.number(report.removed()),
+              MembersText.number(report.refused()),
+              MembersText.number(report.mismatched()));
         }
       }
     }
@@ -216,8 +213,8 @@ final class FeedsText {
     if (rows > 0) {
       out.append('\n').append(grid);
     }
-    for (JsonNode sink : status.path("sinks")) {
-      if (sink.hasNonNull("lastError")) {
+    for (Sink sink : status.sinks()) {
+      if (sink.hasLastError()) {
         out.append(
             Prose.of(
                 "",
@@ -225,9 +222,9 @@ final class FeedsText {
                 "Writing "
                     + label(sink)
                     + " has failed since "
-                    + Ages.second(sink.path("stateSince"))
+                    + Ages.second(sink.stateSince())
                     + ": "
-                    + sink.path("lastError").asText()));
+                    + sink.lastError()));
       }
     }
   }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesDiffResponse;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -47,6 +48,8 @@ final class FilesDiffCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-diff").put("set", set).put("reveal", reveal);
     of.ifPresent(other -> request.put("of", other));
-    return context.print(context.sendWithProgress(request, "comparing"), FilesDiffText::of);
+    return context.print(
+        context.sendWithProgress(request, "comparing"),
+        json -> FilesDiffText.of(new FilesDiffResponse(json)));
   }
 }

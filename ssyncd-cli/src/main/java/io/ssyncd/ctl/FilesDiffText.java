@@ -1,7 +1,8 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.FilesDiffResponse;
+import io.ssyncd.cli.response.FilesDiffResponse.FileDiff;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -9,8 +10,8 @@ import java.util.List;
 final class FilesDiffText {
   private FilesDiffText() {}
 
-  static String of(JsonNode diff) {
-    if (!diff.hasNonNull("withheld")) {
+  static String of(FilesDiffResponse diff) {
+    if (!diff.hasWithheld()) {
       return files(diff);
     }
     String withheld =
@@ -18,27 +19,27 @@ final class FilesDiffText {
             "",
             "  ",
             "These files were not compared, because this host cannot replicate them: "
-                + diff.path("withheld").asText());
-    return diff.path("files").isEmpty() ? withheld : files(diff) + "\n" + withheld;
+                + diff.withheld());
+    return diff.files().isEmpty() ? withheld : files(diff) + "\n" + withheld;
   }
 
-  private static String files(JsonNode diff) {
-    String against = diff.path("against").asText();
-    if (diff.path("files").isEmpty()) {
+  private static String files(FilesDiffResponse diff) {
+    String against = diff.against();
+    if (diff.files().isEmpty()) {
       return "No differences" + (against.isEmpty() ? "" : " from " + name(against)) + ".\n";
     }
     StringBuilder out = new StringBuilder();
     out.append("- ").append(against.isEmpty() ? "(no version has been published)" : name(against));
     out.append("\n+ this host\n");
-    for (JsonNode file : diff.path("files")) {
+    for (FileDiff file : diff.files()) {
       out.append('\n').append(Prose.of("", "  ", headline(file)));
-      for (JsonNode line : file.path("lines")) {
+      for (String line : file.lines()) {
         // Not cut: it is to be read, and to be copied.
-        out.append(Foreign.shown(line.asText().replace("\t", "    "))).append('\n');
+        out.append(Foreign.shown(line.replace("\t", "    "))).append('\n');
       }
     }
-    if (diff.path("more").asLong() > 0) {
-      out.append("\nand ").append(diff.path("more").asLong()).append(" more files\n");
+    if (diff.more() > 0) {
+      out.append("\nand ").append(diff.more()).append(" more files\n");
     }
     return out.toString();
   }
@@ -47,21 +48,16 @@ final class FilesDiffText {
     return against.matches("\\d+") ? "version " + against : Foreign.shown(against);
   }
 
-  private static String headline(JsonNode file) {
+  private static String headline(FileDiff file) {
     List<String> said = new ArrayList<>();
-    for (JsonNode what : file.path("what")) {
-      String field = what.asText();
+    for (String field : file.what()) {
       said.add(
           field.equals("content")
               ? field
-              : field
-                  + " "
-                  + file.path("before").path(field).asText("-")
-                  + " -> "
-                  + file.path("after").path(field).asText("-"));
+              : field + " " + file.before(field) + " -> " + file.after(field));
     }
     String hidden =
-        switch (file.path("hidden").asText("")) {
+        switch (file.hidden()) {
           case "" -> "";
           case "private" -> "; private file, content hidden (use --reveal as root)";
           case "binary" -> "; binary file";
@@ -70,9 +66,9 @@ final class FilesDiffText {
               "; content unavailable, because the other member has not published this file";
           default -> "; content omitted, because the output limit was reached";
         };
-    return file.path("path").asText()
+    return file.path()
         + ": "
-        + file.path("change").asText()
+        + file.change()
         + (said.isEmpty() ? "" : ": " + String.join(", ", said))
         + hidden;
   }

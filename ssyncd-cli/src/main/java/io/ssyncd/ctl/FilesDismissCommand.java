@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesDismissResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -30,6 +31,7 @@ final class FilesDismissCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
     return context.print(
-        context.sendWithProgress(request, "dismissing " + set), FilesText::dismissed);
+        context.sendWithProgress(request, "dismissing " + set),
+        json -> FilesText.dismissed(new FilesDismissResponse(json)));
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesHistoryResponse;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -35,6 +36,8 @@ final class FilesHistoryCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-history").put("set", set);
     path.ifPresent(file -> request.put("path", file));
-    return context.print(context.sendWithProgress(request, "reading versions"), FilesText::history);
+    return context.print(
+        context.sendWithProgress(request, "reading versions"),
+        json -> FilesText.history(new FilesHistoryResponse(json)));
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesPublishResponse;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -67,6 +68,7 @@ final class FilesRestoreCommand extends BaseCommand {
         CliContext.newRequest("files-restore").put("set", set).put("lastKnown", lastKnown);
     version.ifPresent(number -> request.put("number", number));
     return context.print(
-        context.sendWithProgress(request, "restoring " + set), FilesText::published);
+        context.sendWithProgress(request, "restoring " + set),
+        json -> FilesText.published(new FilesPublishResponse(json)));
   }
 }

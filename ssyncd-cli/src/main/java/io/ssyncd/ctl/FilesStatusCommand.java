@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesStatusResponse;
 import java.time.Instant;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -39,6 +40,7 @@ final class FilesStatusCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-status").put("verify", verify);
     set.ifPresent(name -> request.put("set", name));
     Answer answer = context.sendWithProgress(request, "comparing");
-    return context.print(answer, status -> FilesText.status(status, Instant.now()));
+    return context.print(
+        answer, json -> FilesText.status(new FilesStatusResponse(json), Instant.now()));
   }
 }

@@ -1,6 +1,13 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.FileSetVersion;
+import io.ssyncd.cli.response.FilesDismissResponse;
+import io.ssyncd.cli.response.FilesDismissResponse.Dismissal;
+import io.ssyncd.cli.response.FilesHistoryResponse;
+import io.ssyncd.cli.response.FilesPublishResponse;
+import io.ssyncd.cli.response.FilesStatusResponse;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatus;
+import io.ssyncd.cli.response.FilesStatusResponse.MemberFiles;
 import java.time.Instant;
 
 /** File sets for people, in 80 columns. */
@@ -10,13 +17,13 @@ final class FilesText {
   private FilesText() {}
 
   /** {@code files status}. */
-  static String status(JsonNode status, Instant now) {
+  static String status(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
-    for (JsonNode set : status.path("sets")) {
+    for (FileSetStatus set : status.sets()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(Prose.of("", "  ", headline(set)));
-      if (set.path("coming").isObject()) {
-        JsonNode coming = set.path("coming");
+      if (set.hasComing()) {
+        FileSetVersion coming = set.coming();
         out.append(
             Prose.of(
                 "  in progress: ",
@@ -26,47 +33,40 @@ final class FilesText {
                     + (isLive(coming) ? ", reloading" : ", being checked")));
       }
       out.append('\n').append(members(set, now));
-      for (JsonNode member : set.path("members")) {
-        if (!member.path("text").asText().isEmpty()) {
-          out.append(
-              Prose.of(
-                  "! " + Columns.name(member.path("name").asText()) + ": ",
-                  "  ",
-                  member.path("text").asText()));
+      for (MemberFiles member : set.members()) {
+        if (!member.text().isEmpty()) {
+          out.append(Prose.of("! " + Columns.name(member.name()) + ": ", "  ", member.text()));
         }
       }
     }
     return out.length() == 0 ? "No file sets are configured.\n" : out.toString();
   }
 
-  private static boolean isLive(JsonNode version) {
-    return version.path("state").asText().equals("live");
+  private static boolean isLive(FileSetVersion version) {
+    return version.state().equals("live");
   }
 
-  private static String headline(JsonNode set) {
-    String name = set.path("name").asText() + ", " + set.path("path").asText() + ": ";
-    if (!set.path("current").isObject()) {
+  private static String headline(FileSetStatus set) {
+    String name = set.name() + ", " + set.path() + ": ";
+    if (!set.hasCurrent()) {
       return name
           + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
-          + set.path("name").asText();
+          + set.name();
     }
-    return name
-        + (set.path("equal").asBoolean() ? "all equal" : "NOT EQUAL")
-        + ", version "
-        + version(set.path("current"));
+    return name + (set.equal() ? "all equal" : "NOT EQUAL") + ", version " + version(set.current());
   }
 
-  private static String version(JsonNode version) {
-    String note = version.path("note").asText();
-    return version.path("number").asLong()
+  private static String version(FileSetVersion version) {
+    String note = version.note();
+    return version.number()
         + " from "
-        + version.path("author").asText()
+        + version.author()
         + " at "
-        + Ages.second(version.path("at"))
+        + Ages.second(version.at())
         + (note.isEmpty() ? "" : " (" + note + ")");
   }
 
-  private static Grid members(JsonNode set, Instant now) {
+  private static Grid members(FileSetStatus set, Instant now) {
     Grid grid =
         Grid.of(
             Grid.left("MEMBER", 20),
@@ -74,27 +74,27 @@ final class FilesText {
             Grid.right("VERSION", 12),
             Grid.left("DIGEST", 12),
             Grid.left("LAST SCAN", 12));
-    for (JsonNode member : set.path("members")) {
-      boolean there = member.path("reachable").asBoolean();
+    for (MemberFiles member : set.members()) {
+      boolean there = member.reachable();
       grid.row(
-          member.path("name").asText(),
-          !there ? "unknown" : member.path("equal").asBoolean() ? "yes" : "NO",
-          member.path("number").asLong() == 0 ? "-" : member.path("number").asText(),
-          member.path("digest").asText("-").replaceFirst("^(.{12}).*", "$1"),
-          Ages.ago(member.path("readAt"), now));
+          member.name(),
+          !there ? "unknown" : member.equal() ? "yes" : "NO",
+          member.number() == 0 ? "-" : Long.toString(member.number()),
+          member.digest().replaceFirst("^(.{12}).*", "$1"),
+          Ages.ago(member.readAt(), now));
     }
     return grid;
   }
 
   /** {@code files write} and {@code files restore}. */
-  static String published(JsonNode end) {
-    String version = "version " + end.path("number").asLong() + " of " + end.path("set").asText();
-    String why = end.path("why").asText("");
+  static String published(FilesPublishResponse end) {
+    String version = "version " + end.number() + " of " + end.set();
+    String why = end.why();
     String because = why.isEmpty() ? "" : ": " + why.replaceFirst("\\.$", "");
     return Prose.of(
         "",
         "  ",
-        switch (end.path("result").asText()) {
+        switch (end.result()) {
           case "live" -> "Published: " + version + " is in use on all reachable members.";
           case "unchanged" ->
               "No changes: the files are equal to " + version + ", which is already in use.";
@@ -104,7 +104,7 @@ final class FilesText {
           case "back" ->
               "ROLLED BACK"
                   + because
-                  + (end.path("base").asLong() == 0
+                  + (end.base() == 0
                       ? ". No earlier version exists, so the new files stay in place. Each other"
                           + " member has saved its previous files in .ssyncd/aside."
                       : ". The members return to the previous version; check with ssyncdctl files"
@@ -114,44 +114,42 @@ final class FilesText {
   }
 
   /** {@code files dismiss}. */
-  static String dismissed(JsonNode result) {
+  static String dismissed(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
-    for (JsonNode member : result.path("members")) {
-      int count = member.path("copies").asInt();
-      String copies =
-          member.path("name").asText() + ": " + count + (count == 1 ? " copy" : " copies");
+    for (Dismissal member : result.members()) {
+      int count = member.copies();
+      String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
           Prose.of(
               "",
               "  ",
-              member.hasNonNull("error")
-                  ? copies + " NOT dismissed: " + member.path("error").asText()
+              member.hasError()
+                  ? copies + " NOT dismissed: " + member.error()
                   : copies
                       + " dismissed; the files stay in .ssyncd/aside until ssyncd deletes them as"
                       + " the oldest copies"));
     }
     return out.isEmpty()
-        ? Prose.of(
-            "", "  ", "No member reports conflict copies of " + result.path("set").asText() + ".")
+        ? Prose.of("", "  ", "No member reports conflict copies of " + result.set() + ".")
         : out.toString();
   }
 
   /** {@code files history}. */
-  static String history(JsonNode history) {
-    long current = history.path("current").asLong();
+  static String history(FilesHistoryResponse history) {
+    long current = history.current();
     StringBuilder out = new StringBuilder();
     int rows = 0;
-    for (JsonNode version : history.path("versions")) {
+    for (FileSetVersion version : history.versions()) {
       if (rows++ < MOST_ROWS) {
-        String note = version.path("note").asText();
-        String why = version.path("why").asText("");
+        String note = version.note();
+        String why = version.why();
         out.append(
             Prose.of(
-                Columns.right(version.path("number").asText(), 10)
+                Columns.right(version.numberText(), 10)
                     + "  "
-                    + Ages.second(version.path("at"))
+                    + Ages.second(version.at())
                     + "  "
-                    + Columns.left(version.path("author").asText(), 12)
+                    + Columns.left(version.author(), 12)
                     + " ",
                 " ".repeat(14),
                 became(version, current)
@@ -167,15 +165,15 @@ final class FilesText {
     return rows == 0 ? "No stored version of the file set was found.\n" : out.toString();
   }
 
-  private static String became(JsonNode version, long current) {
-    if (version.path("number").asLong() == current) {
+  private static String became(FileSetVersion version, long current) {
+    if (version.number() == current) {
       return "LIVE";
     }
-    return switch (version.path("state").asText()) {
+    return switch (version.state()) {
       case "staged" -> "being checked";
       case "live" -> "being reloaded";
       case "back" -> "rolled back";
-      case "dropped" -> version.path("why").asText("").isEmpty() ? "dry run" : "refused";
+      case "dropped" -> version.why().isEmpty() ? "dry run" : "refused";
       default -> "was live";
     };
   }

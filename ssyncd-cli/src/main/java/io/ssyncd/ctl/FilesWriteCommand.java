@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesPublishResponse;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -64,6 +65,7 @@ final class FilesWriteCommand extends BaseCommand {
     request.put("dryRun", dryRun).put("force", force);
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
     return context.print(
-        context.sendWithProgress(request, "publishing " + set), FilesText::published);
+        context.sendWithProgress(request, "publishing " + set),
+        json -> FilesText.published(new FilesPublishResponse(json)));
   }
 }

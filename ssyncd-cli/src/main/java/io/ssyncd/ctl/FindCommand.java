@@ -1,7 +1,10 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.cli.response.SearchResponse.LogPosition;
+import io.ssyncd.cli.response.SearchResponse.LogRange;
+import io.ssyncd.cli.response.SearchResponse.Match;
 import io.ssyncd.daemon.control.Exit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,50 +50,40 @@ final class FindCommand extends BaseCommand {
     } else if (answer.exit() == Exit.NOT_FOUND) {
       context.err().println("ssyncdctl: No record matches that key or address.");
     } else if (answer.exit() == Exit.OK) {
-      context.printUtf8(text(answer.result()));
+      context.printUtf8(text(new SearchResponse(answer.result())));
     }
     return answer.exit();
   }
 
-  static String text(JsonNode document) {
+  static String text(SearchResponse document) {
     StringBuilder out = new StringBuilder();
-    for (JsonNode match : document.path("matches")) {
+    for (Match match : document.matches()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(Prose.of("", "  ", RecordText.place(match)));
       out.append(Prose.of("  ", "    ", RecordText.value(match)));
-      out.append(Prose.of("  ", "    ", since(match, document.path("log"))));
+      out.append(Prose.of("  ", "    ", since(match, document.log())));
     }
-    if (document.path("more").asBoolean()) {
+    if (document.more()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }
 
-  private static String since(JsonNode match, JsonNode log) {
-    JsonNode since = match.path("since");
-    if (!since.hasNonNull("index")) {
-      return "assigned before log index "
-          + log.path("from").asLong()
-          + " (the oldest entry in the Raft log)";
+  private static String since(Match match, LogRange log) {
+    LogPosition since = match.since();
+    if (!since.hasIndex()) {
+      return "assigned before log index " + log.from() + " (the oldest entry in the Raft log)";
     }
-    String said =
-        "assigned at log index "
-            + since.path("index").asLong()
-            + ", "
-            + Ages.second(since.path("at"));
-    if (!since.path("certain").asBoolean()) {
+    String said = "assigned at log index " + since.index() + ", " + Ages.second(since.at());
+    if (!since.certain()) {
       said +=
           "; first assigned possibly before index "
-              + log.path("from").asLong()
+              + log.from()
               + " (the oldest entry in the Raft log)";
     }
-    JsonNode latest = match.path("latest");
-    return latest.path("index").equals(since.path("index"))
+    LogPosition latest = match.latest();
+    return latest.hasIndex() && latest.index() == since.index()
         ? said
-        : said
-            + "; last updated at index "
-            + latest.path("index").asLong()
-            + ", "
-            + Ages.second(latest.path("at"));
+        : said + "; last updated at index " + latest.index() + ", " + Ages.second(latest.at());
   }
 }

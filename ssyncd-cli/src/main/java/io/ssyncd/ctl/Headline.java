@@ -1,12 +1,15 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.ReadinessVerdicts;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.MemberView.Subject;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** The verdict that {@code status} begins with. Its first word always matches the exit code. */
 final class Headline {
@@ -16,7 +19,7 @@ final class Headline {
   private Headline() {}
 
   static String of(Answer answer) {
-    JsonNode status = answer.result();
+    StatusResponse status = new StatusResponse(answer.result());
     return switch (answer.exit()) {
       case Exit.OK -> "HEALTHY: " + healthy(status);
       case Exit.NO_QUORUM -> "NO QUORUM: " + noQuorum(status);
@@ -24,7 +27,7 @@ final class Headline {
     };
   }
 
-  private static String healthy(JsonNode status) {
+  private static String healthy(StatusResponse status) {
     if (Verdicts.spareMembers(status) <= 0) {
       return "Replication works, but the cluster is too small to survive the failure of any"
           + " member.";
@@ -36,14 +39,14 @@ final class Headline {
       return "Replication works, but a failover would have known costs. They are listed"
           + " below.";
     }
-    return status.path("data").isEmpty()
+    return status.datasets().isEmpty()
         ? "A failover now would lose nothing."
         : "A failover now would lose no sessions. If the leader crashes, datasets lose the writes"
             + " since their last replicated snapshot.";
   }
 
-  private static String noQuorum(JsonNode status) {
-    if (status.path("members").isEmpty()) {
+  private static String noQuorum(StatusResponse status) {
+    if (status.members().isEmpty()) {
       return "This member is not participating in its cluster. The warnings below give the reason.";
     }
     return "This member replicates no changes. "
@@ -53,19 +56,19 @@ final class Headline {
             : "Too few voters are reachable to elect a leader.");
   }
 
-  private static String degraded(JsonNode status) {
+  private static String degraded(StatusResponse status) {
     List<String> faults = new ArrayList<>();
     List<String> ready = new ArrayList<>();
-    for (JsonNode member : status.path("members")) {
-      String name = Columns.name(member.path("name").asText());
-      boolean leads = member.path("name").equals(status.path("leader"));
-      JsonNode problem = ReadinessVerdicts.worstProblem(member);
-      if (!member.path("reachable").asBoolean()) {
+    for (MemberView member : status.members()) {
+      String name = Columns.name(member.name());
+      boolean leads = status.isLeader(member);
+      Optional<Subject> problem = ReadinessVerdicts.worstProblem(member);
+      if (!member.reachable()) {
         faults.add(name + " is unreachable.");
       } else if (ReadinessVerdicts.isInMaintenance(member)) {
         faults.add(name + " is in maintenance mode.");
-      } else if (!problem.isMissingNode()) {
-        faults.add(fault(name, leads, member.path("witness").asBoolean(), problem));
+      } else if (problem.isPresent()) {
+        faults.add(fault(name, leads, member.witness(), problem.get()));
       } else if (!leads && ReadinessVerdicts.word(member).equals("ready")) {
         ready.add(name);
       }
@@ -83,8 +86,8 @@ final class Headline {
     return String.join(" ", sentences);
   }
 
-  private static String fault(String name, boolean leads, boolean witness, JsonNode problem) {
-    String subject = problem.path("subject").asText();
+  private static String fault(String name, boolean leads, boolean witness, Subject problem) {
+    String subject = problem.subject();
     if (witness || subject.equals(MemberReadiness.CLUSTER)) {
       return name + " reports a fault.";
     }
@@ -93,7 +96,7 @@ final class Headline {
     }
     return "The leader "
         + name
-        + switch (problem.path("impact").asText()) {
+        + switch (problem.impact()) {
           case "delay" -> " is still catching up.";
           case "outage" -> " is not ready to serve clients, so their requests may fail.";
           case "not-replicated" -> " serves clients, but does not replicate all changes.";

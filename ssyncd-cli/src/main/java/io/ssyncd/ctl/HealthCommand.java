@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.daemon.control.Exit;
 import picocli.CommandLine.Command;
 
@@ -31,7 +32,7 @@ final class HealthCommand extends BaseCommand {
       if (context.isJson()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
-        health.set("warnings", answer.result().path("warnings"));
+        health.set("warnings", new ClusterView(answer.result()).warningsJson());
         context.printJson(health);
       } else {
         context.printLatin1(word + "\n");

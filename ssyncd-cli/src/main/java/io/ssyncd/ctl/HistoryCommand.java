@@ -1,7 +1,10 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordChange;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.cli.response.SearchResponse.LogRange;
+import io.ssyncd.cli.response.SearchResponse.RecordHistory;
 import io.ssyncd.daemon.control.Exit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -55,46 +58,46 @@ final class HistoryCommand extends BaseCommand {
           .err()
           .println(
               "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
-                  + answer.result().path("log").path("from").asLong()
+                  + new SearchResponse(answer.result()).log().from()
                   + ".");
     } else if (answer.exit() == Exit.OK) {
-      context.printUtf8(text(answer.result()));
+      context.printUtf8(text(new SearchResponse(answer.result())));
     }
     return answer.exit();
   }
 
-  static String text(JsonNode document) {
+  static String text(SearchResponse document) {
     StringBuilder out = new StringBuilder();
-    JsonNode log = document.path("log");
-    out.append("The Raft log covers index ").append(log.path("from").asLong());
-    out.append(" to ").append(log.path("to").asLong()).append(".\n");
-    for (JsonNode record : document.path("records")) {
+    LogRange log = document.log();
+    out.append("The Raft log covers index ").append(log.from());
+    out.append(" to ").append(log.to()).append(".\n");
+    for (RecordHistory record : document.records()) {
       out.append('\n');
       out.append(Prose.of("", "  ", RecordText.place(record)));
-      if (record.path("older").asLong() > 0) {
+      if (record.older() > 0) {
         out.append("  ")
-            .append(record.path("older").asLong())
+            .append(record.older())
             .append(" older changes are omitted. Raise --limit to list them.\n");
       }
-      for (JsonNode change : record.path("changes")) {
+      for (RecordChange change : record.changes()) {
         out.append(
             Prose.of(
                 "  "
-                    + Columns.right(change.path("index").asText(), 10)
+                    + Columns.right(change.indexText(), 10)
                     + "  "
-                    + Ages.second(change.path("at"))
+                    + Ages.second(change.at())
                     + "  "
-                    + Columns.left(change.path("op").asText(), 8),
+                    + Columns.left(change.op(), 8),
                 " ".repeat(44),
                 RecordText.value(change)));
       }
-      if (record.path("changes").isEmpty()) {
+      if (record.changes().isEmpty()) {
         out.append("  The record has not changed since the oldest entry in the Raft log.\n");
-      } else if (!record.path("held").asBoolean()) {
+      } else if (!record.held()) {
         out.append("  The record no longer exists.\n");
       }
     }
-    if (document.path("more").asBoolean()) {
+    if (document.more()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();

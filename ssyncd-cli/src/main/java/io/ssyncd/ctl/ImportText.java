@@ -1,8 +1,10 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.CountItem;
+import io.ssyncd.cli.response.ImportReport;
+import io.ssyncd.cli.response.ImportReport.KindCounts;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.time.Duration;
@@ -48,7 +50,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
   public void take(ObjectNode report) {
     last = report;
     if (terminal) {
-      context.err().print(RENEW + line(report));
+      context.err().print(RENEW + line(new ImportReport(report)));
       context.err().flush();
     }
   }
@@ -92,74 +94,64 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
     if (context.isJson()) {
       context.printJson(report);
     } else {
-      report(report).forEach(line -> context.printUtf8(line + "\n"));
+      report(new ImportReport(report)).forEach(line -> context.printUtf8(line + "\n"));
     }
     context.flush();
   }
 
-  private static String line(JsonNode report) {
+  private static String line(ImportReport report) {
     return "%s: %d sessions, %d recent entries, %s, %d s"
         .formatted(
-            report.path("connected").asBoolean() ? "connected" : "not connected",
+            report.connected() ? "connected" : "not connected",
             count(report, "http"),
             count(report, "recent"),
-            report.path("complete").asBoolean() ? "up to date" : "receiving existing records",
-            report.path("seconds").asLong());
+            report.complete() ? "up to date" : "receiving existing records",
+            report.seconds());
   }
 
-  private static long count(JsonNode report, String kind) {
+  private static long count(ImportReport report, String kind) {
     long count = 0;
-    for (JsonNode scope : report.path("scopes")) {
-      count += scope.path("kind").asText().equals(kind) ? scope.path("count").asLong() : 0;
+    for (CountItem scope : report.scopes()) {
+      count += scope.kind().equals(kind) ? scope.count() : 0;
     }
     return count;
   }
 
   /** The report for people. */
-  static List<String> report(JsonNode report) {
+  static List<String> report(ImportReport report) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "legacy master %s: %s, %d s, %s"
             .formatted(
-                Foreign.shown(report.path("master").asText()),
-                times(report.path("connections").asLong()),
-                report.path("seconds").asLong(),
-                report.path("complete").asBoolean()
-                    ? "all records received"
-                    : "transfer INCOMPLETE"));
+                Foreign.shown(report.master()),
+                times(report.connections()),
+                report.seconds(),
+                report.complete() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      JsonNode counts = report.path(kind);
+      KindCounts counts = report.countsFor(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
-                  counts.path("frames").asLong(),
-                  counts.path("added").asLong(),
-                  counts.path("updated").asLong(),
-                  counts.path("unchanged").asLong(),
-                  counts.path("thinned").asLong(),
-                  counts.path("older").asLong(),
-                  counts.path("expired").asLong()));
+                  counts.frames(),
+                  counts.added(),
+                  counts.updated(),
+                  counts.unchanged(),
+                  counts.thinned(),
+                  counts.older(),
+                  counts.expired()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
-              .formatted(
-                  counts.path("removed").asLong(),
-                  counts.path("held").asLong(),
-                  counts.path("kept").asLong()));
-      for (Map.Entry<String, JsonNode> reason : counts.path("refused").properties()) {
-        lines.add("  refused, " + reason.getKey() + ": " + reason.getValue().asLong());
+              .formatted(counts.removed(), counts.held(), counts.kept()));
+      for (Map.Entry<String, Long> reason : counts.refused().entrySet()) {
+        lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
-    lines.add("ignored requests to clear all records: " + report.path("clearsIgnored").asLong());
-    for (JsonNode scope : report.path("scopes")) {
-      lines.add(
-          "%s %s: %d"
-              .formatted(
-                  scope.path("kind").asText(),
-                  Foreign.shown(scope.path("scope").asText()),
-                  scope.path("count").asLong()));
+    lines.add("ignored requests to clear all records: " + report.clearsIgnored());
+    for (CountItem scope : report.scopes()) {
+      lines.add("%s %s: %d".formatted(scope.kind(), Foreign.shown(scope.scope()), scope.count()));
     }
-    report.path("notes").forEach(note -> lines.add("note: " + Foreign.shown(note.asText())));
+    report.notes().forEach(note -> lines.add("note: " + Foreign.shown(note)));
     return lines;
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import java.util.Locale;
 import picocli.CommandLine.Command;
@@ -67,7 +68,8 @@ final class MaintenanceCommand extends BaseCommand {
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
     Answer answer = context.sendWithProgress(request, "handing over");
-    String successor = answer.result().path("successor").asText("");
+    HandoverResponse handover = new HandoverResponse(answer.result());
+    String successor = handover.successor();
     if (context.isJson()) {
       context.printJson(answer.result());
     } else if (to == To.OFF) {
@@ -77,8 +79,8 @@ final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : Foreign.shown(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (answer.result().hasNonNull("forced")) {
-      context.err().println(Foreign.shown(answer.result().path("forced").asText()));
+    if (handover.hasForced()) {
+      context.err().println(Foreign.shown(handover.forced()));
     }
     return answer.exit();
   }

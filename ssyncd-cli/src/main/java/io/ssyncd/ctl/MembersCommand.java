@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.ClusterView;
 import picocli.CommandLine.Command;
 
 /** {@code members}. */
@@ -22,6 +23,6 @@ final class MembersCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Answer answer = context.send(CliContext.newRequest("members"));
-    return context.print(answer, result -> MembersText.of(result.path("members")));
+    return context.print(answer, json -> MembersText.of(new ClusterView(json).members()));
   }
 }

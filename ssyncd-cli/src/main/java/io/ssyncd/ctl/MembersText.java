@@ -1,13 +1,16 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.MemberView;
+import java.util.List;
+import java.util.OptionalDouble;
+import java.util.OptionalLong;
 
 /** The members for people, in 80 columns. */
 final class MembersText {
   private MembersText() {}
 
   /** All that is known of each. */
-  static String of(JsonNode members) {
+  static String of(List<MemberView> members) {
     Grid grid =
         Grid.of(
             Grid.left("MEMBER", 12),
@@ -18,43 +21,39 @@ final class MembersText {
             Grid.right("LAG", 5),
             Grid.right("CLOCK", 6),
             Grid.left("ADDRESS", 21));
-    for (JsonNode member : members) {
+    for (MemberView member : members) {
       grid.rowWithLongEnd(
-          member.path("name").asText(),
+          member.name(),
           role(member),
-          orDash(member.path("state")),
-          member.path("reachable").asBoolean() ? "yes" : "NO",
-          number(member.path("appliedIndex")),
-          lag(member, "lagEntries"),
-          member.path("reachable").asBoolean() ? offset(member.path("clockOffsetMs")) : "-",
-          member.path("address").asText());
+          member.state(),
+          member.reachable() ? "yes" : "NO",
+          number(member.appliedIndex()),
+          lag(member, member.lagEntries()),
+          member.reachable() ? offset(member.clockOffsetMs()) : "-",
+          member.address());
     }
     return grid.toString();
   }
 
-  static String role(JsonNode member) {
-    return member.path("voter").asBoolean(true) ? orDash(member.path("role")) : "joining";
+  static String role(MemberView member) {
+    return member.voter() ? member.role() : "joining";
   }
 
   /** How far a clock is ahead, in the unit that fits. */
-  private static String offset(JsonNode ms) {
-    if (!ms.isNumber()) {
+  private static String offset(OptionalDouble ms) {
+    if (ms.isEmpty()) {
       return "-";
     }
-    long value = Math.round(ms.asDouble());
+    long value = Math.round(ms.getAsDouble());
     return Math.abs(value) < 1000 ? value + "ms" : Math.round(value / 1000.0) + "s";
   }
 
   /** How far a member is behind; of one that does not answer nobody knows. */
-  static Object lag(JsonNode member, String field) {
-    return member.path("reachable").asBoolean() ? number(member.path(field)) : "-";
+  static Object lag(MemberView member, OptionalLong lag) {
+    return member.reachable() ? number(lag) : "-";
   }
 
-  static Object number(JsonNode value) {
-    return value.isNumber() ? (Object) value.asLong() : "-";
-  }
-
-  static String orDash(JsonNode value) {
-    return value.isNull() || value.isMissingNode() ? "-" : value.asText();
+  static Object number(OptionalLong value) {
+    return value.isPresent() ? (Object) value.getAsLong() : "-";
   }
 }

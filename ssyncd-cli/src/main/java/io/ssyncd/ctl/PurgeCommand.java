@@ -1,9 +1,12 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.cli.response.PurgeResponse.Erasure;
+import io.ssyncd.cli.response.ScopeCount;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -78,14 +81,15 @@ final class PurgeCommand extends BaseCommand {
     if (!dryRun && !yes && Terminal.own().in()) {
       Answer found = context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretsSkipped(found.result());
-      String question = "Purge " + records(found.result()) + " from all members?";
+      String question =
+          "Purge " + records(new PurgeResponse(found.result())) + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
         return 0;
       }
     }
     Answer answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
     context.warnIfSecretsSkipped(answer.result());
-    return context.print(answer, PurgeCommand::text);
+    return context.print(answer, json -> PurgeCommand.text(new PurgeResponse(json)));
   }
 
   private ObjectNode request() {
@@ -108,46 +112,46 @@ final class PurgeCommand extends BaseCommand {
     return request;
   }
 
-  static String text(JsonNode result) {
-    boolean dry = result.path("result").asText().equals("dry-run");
+  static String text(PurgeResponse result) {
+    boolean dry = result.result().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(records(result)).append('\n');
-    JsonNode members = result.path("members");
-    line(out, members.path("done"), "Erased from disk on: ");
+    Erasure members = result.members();
+    line(out, members.done(), "Erased from disk on: ");
     line(
         out,
-        members.path("open"),
+        members.pending(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
     line(
         out,
-        members.path("away"),
+        members.unreachable(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
     line(
         out,
-        result.path("stays"),
+        result.stays(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }
 
   /** How many there are, and where. */
-  private static String records(JsonNode result) {
+  private static String records(PurgeResponse result) {
     long sum = 0;
     StringBuilder where = new StringBuilder();
-    for (JsonNode scope : result.path("scopes")) {
-      sum += scope.path("records").asLong();
+    for (ScopeCount scope : result.scopes()) {
+      sum += scope.records();
       where.append(where.isEmpty() ? ": " : ", ");
-      where.append(scope.path("kind").asText()).append(' ');
-      where.append(Foreign.shown(scope.path("scope").asText()));
-      where.append(' ').append(scope.path("records").asLong());
+      where.append(scope.kind()).append(' ');
+      where.append(Foreign.shown(scope.scope()));
+      where.append(' ').append(scope.records());
     }
     return sum + (sum == 1 ? " record" : " records") + where;
   }
 
-  private static void line(StringBuilder out, JsonNode names, String what) {
+  private static void line(StringBuilder out, List<String> names, String what) {
     if (!names.isEmpty()) {
       StringBuilder list = new StringBuilder();
-      for (JsonNode name : names) {
-        list.append(list.isEmpty() ? "" : ", ").append(Foreign.shown(name.asText()));
+      for (String name : names) {
+        list.append(list.isEmpty() ? "" : ", ").append(Foreign.shown(name));
       }
       out.append(what).append(list).append('\n');
     }

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.HandoverResponse;
 import picocli.CommandLine.Command;
 
 /** {@code quit}. */
@@ -16,7 +17,7 @@ final class QuitCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Answer answer = context.send(CliContext.newRequest("quit"));
-    DaemonEnd.await(context, answer.result());
+    DaemonEnd.await(context, new HandoverResponse(answer.result()));
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     }

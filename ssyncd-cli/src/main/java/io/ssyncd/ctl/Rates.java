@@ -1,6 +1,8 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.TopResponse;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -16,28 +18,26 @@ import java.util.Map;
  * @param events of each feed, a second, by kind and name
  */
 record Rates(Duration interval, double entries, double changes, Map<String, Double> events) {
-  static Rates between(JsonNode before, JsonNode after) {
-    Duration interval =
-        Duration.between(
-            Instant.parse(before.path("at").asText()), Instant.parse(after.path("at").asText()));
+  static Rates between(TopResponse before, TopResponse after) {
+    Duration interval = Duration.between(Instant.parse(before.at()), Instant.parse(after.at()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
-    before.path("feeds").forEach(feed -> earlier.put(name(feed), feed.path("events").asLong()));
+    before.feeds().forEach(feed -> earlier.put(name(feed), feed.events().orElse(0)));
     Map<String, Double> events = new HashMap<>();
-    for (JsonNode feed : after.path("feeds")) {
-      long now = feed.path("events").asLong();
+    for (SourceView feed : after.feeds()) {
+      long now = feed.events().orElse(0);
       events.put(name(feed), rate(earlier.getOrDefault(name(feed), now), now, seconds));
     }
     return new Rates(
         interval,
-        rate(before.path("appliedIndex").asLong(), after.path("appliedIndex").asLong(), seconds),
-        rate(before.path("changes").asLong(), after.path("changes").asLong(), seconds),
+        rate(before.appliedIndex(), after.appliedIndex(), seconds),
+        rate(before.changes(), after.changes(), seconds),
         events);
   }
 
   /** What a farm or table is called, and whatever names one. */
-  static String name(JsonNode feed) {
-    return feed.path("kind").asText() + " " + feed.path("scope").asText();
+  static String name(ScopeView feed) {
+    return feed.kind() + " " + feed.scope();
   }
 
   double allEvents() {

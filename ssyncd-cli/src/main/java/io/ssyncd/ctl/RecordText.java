@@ -1,45 +1,46 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.PlaceText;
+import io.ssyncd.cli.response.RecordView;
+import java.util.List;
 
 /** Records in words. A key that is a secret is told by its name alone. */
 final class RecordText {
   private RecordText() {}
 
   /** Where it is, and whose: {@code http shop, port 443, service web, key client}. */
-  static String place(JsonNode record) {
+  static String place(RecordView record) {
     String scope = Rates.name(record);
-    if (record.has("listener")) {
+    if (record.hasListener()) {
       return scope + ", " + PlaceText.of(record) + ", " + key(record);
     }
-    return scope + ", " + (record.has("key") ? key(record) : record.path("address").asText());
+    return scope + ", " + (record.hasKey() ? key(record) : record.address());
   }
 
-  static String key(JsonNode record) {
-    return record.hasNonNull("key")
-        ? "key " + Foreign.letters(record.path("key").asText())
-        : "session " + record.path("name").asText() + " (secret key hidden)";
+  static String key(RecordView record) {
+    return record.hasVisibleKey()
+        ? "key " + Foreign.letters(record.key())
+        : "session " + record.name() + " (secret key hidden)";
   }
 
   /** What it says: the backend, when a client was seen, or what the daemon has of it in words. */
-  static String value(JsonNode record) {
-    if (record.has("backend")) {
+  static String value(RecordView record) {
+    if (record.hasBackend()) {
       return "backend "
           + PlaceText.backendOfService(record)
           + ", last used "
-          + Ages.second(record.path("lastAccessMs").asLong());
+          + Ages.second(record.lastAccessMs());
     }
-    if (record.has("stampsMs")) {
-      JsonNode stamps = record.path("stampsMs");
+    if (record.hasStampsMs()) {
+      List<Long> stamps = record.stampsMs();
       return stamps.size()
           + (stamps.size() == 1 ? " packet" : " packets")
           + ", from "
-          + Ages.second(stamps.path(0).asLong())
+          + Ages.second(stamps.isEmpty() ? 0 : stamps.get(0))
           + " to "
-          + Ages.second(record.path("lastSeenMs").asLong());
+          + Ages.second(record.lastSeenMs());
     }
-    return Foreign.letters(record.path("text").asText());
+    return Foreign.letters(record.text());
   }
 }

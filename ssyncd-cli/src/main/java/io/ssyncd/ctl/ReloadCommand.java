@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.ReloadResponse;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -27,30 +27,26 @@ final class ReloadCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     return context.print(
         context.sendWithProgress(CliContext.newRequest("reload"), "reloading"),
-        ReloadCommand::text);
+        json -> ReloadCommand.text(new ReloadResponse(json)));
   }
 
-  private static String text(JsonNode result) {
+  private static String text(ReloadResponse result) {
     StringBuilder out = new StringBuilder();
-    line(out, "changed: ", result.path("taken"));
-    line(out, "needs a restart: ", result.path("restart"));
-    result.path("failed").forEach(each -> out.append("failed: " + shown(each) + "\n"));
+    line(out, "changed: ", result.changed());
+    line(out, "needs a restart: ", result.needingRestart());
+    result.failed().forEach(each -> out.append("failed: " + Foreign.shown(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");
     }
-    result.path("warnings").forEach(each -> out.append("warning: " + shown(each) + "\n"));
+    result.warnings().forEach(each -> out.append("warning: " + Foreign.shown(each) + "\n"));
     return out.toString();
   }
 
-  private static void line(StringBuilder out, String what, JsonNode keys) {
+  private static void line(StringBuilder out, String what, List<String> keys) {
     List<String> all = new ArrayList<>();
-    keys.forEach(key -> all.add(shown(key)));
+    keys.forEach(key -> all.add(Foreign.shown(key)));
     if (!all.isEmpty()) {
       out.append(what).append(String.join(", ", all)).append('\n');
     }
-  }
-
-  private static String shown(JsonNode text) {
-    return Foreign.shown(text.asText());
   }
 }

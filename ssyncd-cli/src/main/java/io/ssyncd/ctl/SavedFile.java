@@ -1,7 +1,7 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.SnapshotResponse;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
@@ -60,25 +60,21 @@ final class SavedFile {
   }
 
   /** What a result says of it. */
-  static String describe(JsonNode saved) {
+  static String describe(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll() && saved.has(kind.word())) {
-        others
-            .append(", ")
-            .append(saved.path(kind.word()).asLong())
-            .append(' ')
-            .append(kind.word());
+      if (!kind.isReadByAll() && saved.hasKind(kind.word())) {
+        others.append(", ").append(saved.recordsOf(kind.word())).append(' ').append(kind.word());
       }
     }
-    return saved.path("http").asLong()
+    return saved.recordsOf(KindWord.HTTP)
         + " HTTP sessions and "
-        + saved.path("recent").asLong()
+        + saved.recordsOf(KindWord.RECENT)
         + " recent entries"
         + others
         + " of cluster "
-        + Foreign.shown(saved.path("cluster").asText())
+        + Foreign.shown(saved.cluster())
         + " at log index "
-        + saved.path("index").asLong();
+        + saved.index();
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ModeResponse;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -63,7 +64,7 @@ final class ShowCommand extends BaseCommand {
       if (context.isJson()) {
         context.printVersionedJson(answer.result());
       } else {
-        context.printLegacy(answer.result().path("mode").asText());
+        context.printLegacy(new ModeResponse(answer.result()).mode());
       }
       return answer.exit();
     }

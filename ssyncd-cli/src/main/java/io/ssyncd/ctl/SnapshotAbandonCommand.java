@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.SnapshotResponse;
 import picocli.CommandLine.Command;
 
 /** {@code snapshot abandon}. */
@@ -23,7 +24,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
     Answer answer = context.send(CliContext.newRequest("snapshot-abandon"));
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
-    } else if (!answer.result().path("abandoned").asBoolean()) {
+    } else if (!new SnapshotResponse(answer.result()).abandoned()) {
       context.err().println("There is no unfinished restore to discard.");
     }
     return answer.exit();

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SnapshotResponse;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -61,13 +62,14 @@ final class SnapshotRestoreCommand extends BaseCommand {
     if (context.isJson()) {
       context.printJson(answer.result());
     } else {
+      SnapshotResponse restored = new SnapshotResponse(answer.result());
       context
           .err()
           .println(
               "restored "
-                  + SavedFile.describe(answer.result())
+                  + SavedFile.describe(restored)
                   + "; records kept because they are newer than the file: "
-                  + answer.result().path("kept").asLong());
+                  + restored.kept());
     }
     return answer.exit();
   }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.cli.response.SnapshotResponse.Chunk;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.table.SavedTable;
 import java.io.IOException;
@@ -71,7 +72,13 @@ final class SnapshotSaveCommand extends BaseCommand {
       if (context.isJson()) {
         context.printJson(answer.result());
       } else {
-        context.err().println("saved " + SavedFile.describe(answer.result()) + " to " + file);
+        context
+            .err()
+            .println(
+                "saved "
+                    + SavedFile.describe(new SnapshotResponse(answer.result()))
+                    + " to "
+                    + file);
       }
       return answer.exit();
     } catch (IOException e) {
@@ -92,7 +99,7 @@ final class SnapshotSaveCommand extends BaseCommand {
               item -> {
                 try {
                   if (failed[0] == null) {
-                    out.write(data(item));
+                    out.write(new Chunk(item).data());
                     progress.at(channel.position() / 1024 + " KiB");
                   }
                 } catch (IOException e) {
@@ -105,10 +112,6 @@ final class SnapshotSaveCommand extends BaseCommand {
       channel.force(true);
       return answer;
     }
-  }
-
-  private static byte[] data(ObjectNode item) throws IOException {
-    return item.path("data").binaryValue();
   }
 
   private static void sync(Path directory) throws IOException {

@@ -1,9 +1,10 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.cli.response.SnapshotResponse;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.SavedJson;
 import io.ssyncd.session.Scope;
@@ -55,21 +56,21 @@ final class SnapshotShowCommand extends BaseCommand {
                 .put("kind", scope.kind().word())
                 .put("scope", scope.name())
                 .put("records", records));
-    return context.print(new Answer(Exit.OK, result), SnapshotShowCommand::text);
+    return context.print(
+        new Answer(Exit.OK, result), json -> SnapshotShowCommand.text(new SnapshotResponse(json)));
   }
 
-  private static String text(JsonNode saved) {
+  private static String text(SnapshotResponse saved) {
     Grid grid =
         Grid.of(Grid.left("KIND", 8), Grid.left(FeedsText.HEADING, 48), Grid.right("RECORDS", 12));
-    for (JsonNode each : saved.path("scopes")) {
-      grid.row(
-          each.path("kind").asText(), each.path("scope").asText(), each.path("records").asLong());
+    for (ScopeCount each : saved.scopes()) {
+      grid.row(each.kind(), each.scope(), each.records());
     }
     return SavedFile.describe(saved)
         + ", saved by "
-        + Foreign.shown(saved.path("member").asText())
+        + Foreign.shown(saved.member())
         + " at "
-        + Ages.second(saved.path("savedAt"))
+        + Ages.second(saved.savedAt())
         + "\n\n"
         + grid;
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.StartStopResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -26,7 +27,7 @@ final class StartCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Answer answer = ask(context);
-    boolean first = answer.result().path("first").asBoolean();
+    boolean first = new StartStopResponse(answer.result()).first();
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     } else {

@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.daemon.control.Exit;
 import java.time.Duration;
 import java.time.Instant;
@@ -67,7 +68,7 @@ final class StatusCommand extends BaseCommand {
   }
 
   private static boolean lacksQuorum(Answer answer) {
-    return answer.exit() == Exit.NO_QUORUM && !answer.result().path("members").isEmpty();
+    return answer.exit() == Exit.NO_QUORUM && !new ClusterView(answer.result()).members().isEmpty();
   }
 
   private static int absent(CliContext context, ControlException e) {

@@ -1,14 +1,18 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.ReadinessVerdicts;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.Keepalived;
+import io.ssyncd.cli.response.StatusResponse.StandbySync;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 
 /** {@code status} for people, in 80 columns: the answers first, then what they are made of. */
 final class StatusText {
@@ -18,11 +22,11 @@ final class StatusText {
   private static final int ADDRESS_WIDTH = 30;
 
   private final StringBuilder out = new StringBuilder();
-  private final JsonNode status;
+  private final StatusResponse status;
   private final Instant now;
   private final int mostRows;
 
-  private StatusText(JsonNode status, Instant now, int mostRows) {
+  private StatusText(StatusResponse status, Instant now, int mostRows) {
     this.status = status;
     this.now = now;
     this.mostRows = mostRows;
@@ -35,14 +39,14 @@ final class StatusText {
    * @param verbose whether to add Raft positions, internal states and write counts
    */
   static String of(Answer answer, Instant now, int mostRows, boolean verbose) {
-    JsonNode status = answer.result();
+    StatusResponse status = new StatusResponse(answer.result());
     StatusText text = new StatusText(status, now, mostRows);
     text.out.append(Prose.of("", "  ", Headline.of(answer))).append('\n');
     text.answers();
     if (verbose) {
       text.internals();
     }
-    if (!status.path("members").isEmpty()) {
+    if (!status.members().isEmpty()) {
       text.members();
       if (verbose) {
         text.positions();
@@ -51,52 +55,50 @@ final class StatusText {
     text.out.append(FeedsText.of(status, now, mostRows, verbose));
     text.materialise(verbose);
     text.plannedCosts();
-    text.out.append(WarningsText.of(status.path("warnings")));
+    text.out.append(WarningsText.of(status.warnings()));
     return text.out.toString();
   }
 
   private void answers() {
-    fact("Member  ", Columns.fit(status.path("node").asText(), 24) + " (this host)");
+    fact("Member  ", Columns.fit(status.node(), 24) + " (this host)");
     fact("Leader  ", Verdicts.leader(status, Columns::name));
-    vip(status.path("keepalived"));
+    vip(status.keepalived());
     fact("Quorum  ", Verdicts.quorum(status));
     fact("Records ", Verdicts.sync(status, Columns::name));
-    if (!status.path("files").isEmpty()) {
+    if (!status.files().isEmpty()) {
       fact("Files   ", Verdicts.files(status, Columns::name));
     }
-    status.path("data").forEach(set -> fact("Dataset ", DataText.brief(set)));
-    if (!status.path("awaited").isEmpty()) {
+    status.datasets().forEach(set -> fact("Dataset ", DataText.brief(set)));
+    if (!status.awaited().isEmpty()) {
       fact("Upgrade ", Verdicts.upgrade(status, Columns::name));
     }
   }
 
   private void internals() {
-    fact("State   ", status.path("role").asText() + ", " + status.path("state").asText() + since());
+    fact("State   ", status.role() + ", " + status.state() + since());
     fact(
         "Raft    ",
         "term "
-            + status.path("term").asLong()
+            + status.term()
             + ", epoch "
-            + status.path("epoch").asLong()
+            + status.epoch()
             + ", commit index "
-            + status.path("commitIndex").asLong()
+            + status.commitIndex()
             + ", applied index "
-            + status.path("appliedIndex").asLong());
-    JsonNode keepalived = status.path("keepalived");
-    for (Map.Entry<String, JsonNode> each : keepalived.path("instances").properties()) {
-      fact("VRRP    ", "instance " + each.getKey() + " is " + each.getValue().asText());
+            + status.appliedIndex());
+    Keepalived keepalived = status.keepalived();
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+      fact("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
-    if (keepalived.path("track").isNumber()) {
-      fact(
-          "Track   ",
-          keepalived.path("track").asInt() + ": " + keepalived.path("trackWhy").asText());
+    if (keepalived.hasTrack()) {
+      fact("Track   ", keepalived.track() + ": " + keepalived.trackWhy());
     }
   }
 
   private String since() {
-    JsonNode since = status.path("stateSince");
+    String since = status.stateSince();
     try {
-      Duration age = Duration.between(Instant.parse(since.asText("")), now);
+      Duration age = Duration.between(Instant.parse(since), now);
       return " since " + Ages.second(since) + " (" + Ages.of(age) + ")";
     } catch (DateTimeParseException none) {
       return "";
@@ -108,16 +110,14 @@ final class StatusText {
   }
 
   /** Prints nothing if no member is known to watch a VIP. */
-  private void vip(JsonNode keepalived) {
-    String local = keepalived.path("vip").asText("unwatched");
+  private void vip(Keepalived keepalived) {
+    String local = keepalived.vip();
     List<String> holders = new ArrayList<>();
-    for (JsonNode member : status.path("members")) {
+    for (MemberView member : status.members()) {
       boolean holds =
-          isSelf(member)
-              ? local.equals("here")
-              : member.path("reachable").asBoolean() && member.path("holdsVip").asBoolean();
+          isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
       if (holds) {
-        holders.add(Columns.name(member.path("name").asText()));
+        holders.add(Columns.name(member.name()));
       }
     }
     if (!holders.isEmpty()) {
@@ -134,20 +134,20 @@ final class StatusText {
   }
 
   /** With {@code gate = strict}, ssyncd keeps every standby in FAULT. That is not a fault. */
-  private static String fault(JsonNode keepalived) {
-    if (keepalived.path("track").asInt() <= TRACK_FAULT) {
-      return "; ssyncd keeps the VIP off this host: " + keepalived.path("trackWhy").asText();
+  private static String fault(Keepalived keepalived) {
+    if (keepalived.track() <= TRACK_FAULT) {
+      return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy();
     }
-    for (Map.Entry<String, JsonNode> each : keepalived.path("instances").properties()) {
-      if (each.getValue().asText().equals("FAULT")) {
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+      if (each.getValue().equals("FAULT")) {
         return "; keepalived on this host reports FAULT for " + each.getKey();
       }
     }
     return "";
   }
 
-  private boolean isSelf(JsonNode member) {
-    return member.path("name").equals(status.path("node"));
+  private boolean isSelf(MemberView member) {
+    return member.name().equals(status.node());
   }
 
   private void members() {
@@ -159,14 +159,14 @@ final class StatusText {
             Grid.left("LAST CONTACT", 12),
             Grid.left("ADDRESS", ADDRESS_WIDTH));
     int rows = 0;
-    for (JsonNode member : status.path("members")) {
+    for (MemberView member : status.members()) {
       if (rows++ < mostRows) {
         grid.rowWithLongEnd(
-            member.path("name").asText(),
+            member.name(),
             MembersText.role(member),
             ReadinessVerdicts.word(member),
             lastContact(member),
-            member.path("address").asText());
+            member.address());
       }
     }
     if (rows > mostRows) {
@@ -175,12 +175,12 @@ final class StatusText {
     out.append('\n').append(grid);
   }
 
-  private String lastContact(JsonNode member) {
+  private String lastContact(MemberView member) {
     if (isSelf(member)) {
       return "(this host)";
     }
-    JsonNode ms = member.path("lastContactMs");
-    return ms.isNumber() ? Ages.ago(Duration.ofMillis(ms.asLong())) : "-";
+    OptionalLong ms = member.lastContactMs();
+    return ms.isPresent() ? Ages.ago(Duration.ofMillis(ms.getAsLong())) : "-";
   }
 
   private void positions() {
@@ -192,14 +192,14 @@ final class StatusText {
             Grid.right("LAG ENTRIES", 12),
             Grid.right("LAG MS", 8));
     int rows = 0;
-    for (JsonNode member : status.path("members")) {
+    for (MemberView member : status.members()) {
       if (rows++ < mostRows) {
         grid.row(
-            member.path("name").asText(),
-            MembersText.orDash(member.path("state")),
-            MembersText.number(member.path("appliedIndex")),
-            MembersText.lag(member, "lagEntries"),
-            MembersText.lag(member, "lagMs"));
+            member.name(),
+            member.state(),
+            MembersText.number(member.appliedIndex()),
+            MembersText.lag(member, member.lagEntries()),
+            MembersText.lag(member, member.lagMs()));
       }
     }
     out.append('\n').append(grid);
@@ -207,15 +207,15 @@ final class StatusText {
 
   /** Shows standby sync where it is paused, and its lag if {@code verbose}. */
   private void materialise(boolean verbose) {
-    for (JsonNode sink : status.path("materialise").path("sinks")) {
-      boolean paused = sink.hasNonNull("paused");
-      String lag = sink.path("lagEntries").asLong() + " log entries behind";
+    for (StandbySync sink : status.standbySyncs()) {
+      boolean paused = sink.isPaused();
+      String lag = sink.lagEntries() + " log entries behind";
       String text =
           "Standby sync of "
               + FeedsText.label(sink)
               + " is "
               + (paused
-                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.path("paused").asText()
+                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.pauseReason()
                   : lag + ".");
       if (paused || verbose) {
         out.append(Prose.of("", "  ", text));

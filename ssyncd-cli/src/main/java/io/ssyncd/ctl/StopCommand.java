@@ -1,5 +1,6 @@
 package io.ssyncd.ctl;
 
+import io.ssyncd.cli.response.StartStopResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -24,7 +25,7 @@ final class StopCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Answer answer = context.send(feed.request("stop"));
-    boolean none = answer.result().path("first").asBoolean();
+    boolean none = new StartStopResponse(answer.result()).first();
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     } else if (none) {

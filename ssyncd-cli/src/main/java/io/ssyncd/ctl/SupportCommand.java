@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.SupportResult;
 import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.settings.Settings;
@@ -122,7 +123,8 @@ final class SupportCommand extends BaseCommand {
           "cannot-create",
           "Cannot create " + target + ": " + IoReason.of(e) + "." + half);
     }
-    return context.print(new Answer(Exit.OK, result), SupportCommand::text);
+    return context.print(
+        new Answer(Exit.OK, result), json -> SupportCommand.text(new SupportResult(json)));
   }
 
   /** Half an archive is none, and would be in the way of the next. */
@@ -139,15 +141,14 @@ final class SupportCommand extends BaseCommand {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String text(JsonNode result) {
-    StringBuilder out = new StringBuilder(result.path("file").asText() + "\n");
+  private static String text(SupportResult result) {
+    StringBuilder out = new StringBuilder(result.file() + "\n");
     result
-        .path("missing")
-        .properties()
+        .missing()
         .forEach(
-            each ->
-                out.append("Could not collect " + each.getKey() + ": ")
-                    .append(Foreign.shown(each.getValue().asText()) + "\n"));
+            (part, reason) ->
+                out.append("Could not collect " + part + ": ")
+                    .append(Foreign.shown(reason) + "\n"));
     return out.toString();
   }
 

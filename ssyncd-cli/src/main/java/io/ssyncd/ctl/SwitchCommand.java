@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.HandoverResponse;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -87,15 +88,16 @@ final class SwitchCommand extends BaseCommand {
                 .put("force", force)
                 .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
+    HandoverResponse handover = new HandoverResponse(answer.result());
     if (context.isJson()) {
       context.printVersionedJson(answer.result());
     }
-    if (answer.result().hasNonNull("forced")) {
+    if (handover.hasForced()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + Foreign.shown(answer.result().path("forced").asText())
+                  + Foreign.shown(handover.forced())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }

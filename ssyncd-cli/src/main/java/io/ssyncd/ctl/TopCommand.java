@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.TopResponse;
 import java.io.IOException;
 import java.time.Duration;
 import picocli.CommandLine.Command;
@@ -60,7 +61,7 @@ final class TopCommand extends BaseCommand {
     Answer before = look(context);
     Thread.sleep(interval.toMillis());
     Answer after = look(context);
-    Rates rates = Rates.between(before.result(), after.result());
+    Rates rates = Rates.between(sample(before), sample(after));
     if (context.isJson()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
@@ -70,7 +71,7 @@ final class TopCommand extends BaseCommand {
       node.put("events", rates.allEvents());
       context.printJson(document);
     } else {
-      context.printUtf8(TopText.of(after.result(), rates, ALL));
+      context.printUtf8(TopText.of(sample(after), rates, ALL));
     }
     return after.exit();
   }
@@ -81,8 +82,8 @@ final class TopCommand extends BaseCommand {
     while (true) {
       Thread.sleep(interval.toMillis());
       Answer after = look(context);
-      Rates rates = Rates.between(before.result(), after.result());
-      context.printUtf8(TopText.of(after.result(), rates, ALL) + "\n");
+      Rates rates = Rates.between(sample(before), sample(after));
+      context.printUtf8(TopText.of(sample(after), rates, ALL) + "\n");
       context.flush();
       before = after;
     }
@@ -91,15 +92,15 @@ final class TopCommand extends BaseCommand {
   private Integer live(CliContext context) throws ControlException, InterruptedException {
     try (Screen screen = Screen.open(System.out, System.in)) {
       Answer before = look(context);
-      Rates rates = Rates.between(before.result(), before.result());
+      Rates rates = Rates.between(sample(before), sample(before));
       while (true) {
         int lines = screen.lines();
-        screen.draw(TopText.of(before.result(), rates, lines), lines);
+        screen.draw(TopText.of(sample(before), rates, lines), lines);
         if (screen.isLeft(interval.toMillis())) {
           return before.exit();
         }
         Answer after = look(context);
-        rates = Rates.between(before.result(), after.result());
+        rates = Rates.between(sample(before), sample(after));
         before = after;
       }
     } catch (IOException e) {
@@ -110,5 +111,9 @@ final class TopCommand extends BaseCommand {
                   + e.getMessage());
       return once(context);
     }
+  }
+
+  private static TopResponse sample(Answer answer) {
+    return new TopResponse(answer.result());
   }
 }

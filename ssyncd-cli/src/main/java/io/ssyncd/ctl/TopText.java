@@ -1,9 +1,15 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.PlaceText;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.cli.response.TopResponse.BackendCount;
+import io.ssyncd.cli.response.TopResponse.LeaderChange;
+import io.ssyncd.cli.response.WarningView;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -19,11 +25,11 @@ final class TopText {
   private static final int MAX_FAILOVERS = 3;
   private static final int LEAST_ROWS = 2;
 
-  private final JsonNode top;
+  private final TopResponse top;
   private final Rates rates;
   private final StringBuilder out = new StringBuilder();
 
-  private TopText(JsonNode top, Rates rates) {
+  private TopText(TopResponse top, Rates rates) {
     this.top = top;
     this.rates = rates;
   }
@@ -33,14 +39,14 @@ final class TopText {
    *
    * @param lines it has at most, if that is 20 or more
    */
-  static String of(JsonNode top, Rates rates, int lines) {
+  static String of(TopResponse top, Rates rates, int lines) {
     TopText text = new TopText(top, rates);
     text.head();
     text.members();
     String failovers = text.failovers();
     int left = lines - text.used() - (int) failovers.lines().count() - 2;
-    List<JsonNode> feeds = text.feedsByRecords();
-    int backends = top.path("backends").size();
+    List<Row> feeds = text.feedsByRecords();
+    int backends = top.backends().size();
     int half = Math.max(LEAST_ROWS, left / 2 - 2);
     int ofFeeds = Math.min(feeds.size(), Math.max(half, left - backends - 4));
     text.feeds(feeds, ofFeeds);
@@ -60,13 +66,13 @@ final class TopText {
   private void head() {
     line(
         "ssyncd "
-            + Columns.fit(top.path("node").asText(), 20)
+            + Columns.fit(top.node(), 20)
             + "  "
-            + Ages.second(top.path("at"))
+            + Ages.second(top.at())
             + "  "
-            + top.path("state").asText()
+            + top.state()
             + ", term "
-            + top.path("term").asLong());
+            + top.term());
     line("Leader " + Verdicts.leader(top, Columns::name));
     line("Quorum " + Verdicts.quorum(top));
     line(
@@ -77,10 +83,10 @@ final class TopText {
             + " record changes, "
             + Rates.text(rates.allEvents())
             + " local events");
-    JsonNode warnings = top.path("warnings");
+    List<WarningView> warnings = top.warnings();
     if (!warnings.isEmpty()) {
       List<String> codes = new ArrayList<>();
-      warnings.forEach(warning -> codes.add(warning.path("code").asText()));
+      warnings.forEach(warning -> codes.add(warning.code()));
       line("Warnings: " + Verdicts.names(codes.stream().distinct().toList()));
     }
   }
@@ -96,16 +102,16 @@ final class TopText {
             Grid.right("LAG", 8),
             Grid.right("LAG MS", 8));
     int rows = 0;
-    for (JsonNode member : top.path("members")) {
+    for (MemberView member : top.members()) {
       if (rows++ < MAX_MEMBERS) {
         grid.row(
-            member.path("name").asText(),
+            member.name(),
             MembersText.role(member),
-            MembersText.orDash(member.path("state")),
-            member.path("reachable").asBoolean() ? "yes" : "NO",
-            MembersText.number(member.path("appliedIndex")),
-            MembersText.lag(member, "lagEntries"),
-            MembersText.lag(member, "lagMs"));
+            member.state(),
+            member.reachable() ? "yes" : "NO",
+            MembersText.number(member.appliedIndex()),
+            MembersText.lag(member, member.lagEntries()),
+            MembersText.lag(member, member.lagMs()));
       }
     }
     if (rows > MAX_MEMBERS) {
@@ -114,41 +120,41 @@ final class TopText {
     out.append(grid);
   }
 
-  private List<JsonNode> feedsByRecords() {
-    Map<String, JsonNode> feeds = new HashMap<>();
-    top.path("feeds").forEach(feed -> feeds.put(Rates.name(feed), feed));
-    List<JsonNode> all = new ArrayList<>();
-    for (JsonNode scope : top.path("scopes")) {
-      JsonNode feed = feeds.remove(Rates.name(scope));
-      ObjectNode row = scope.deepCopy();
-      all.add(feed == null ? row : row.setAll((ObjectNode) feed.deepCopy()));
+  /** A row of the table of farms, tables and maps. The source may be absent. */
+  private record Row(ScopeView scope, long records, SourceView source) {}
+
+  private List<Row> feedsByRecords() {
+    Map<String, SourceView> feeds = new HashMap<>();
+    top.feeds().forEach(feed -> feeds.put(Rates.name(feed), feed));
+    List<Row> all = new ArrayList<>();
+    for (ScopeCount scope : top.scopes()) {
+      SourceView feed = feeds.remove(Rates.name(scope));
+      all.add(new Row(scope, scope.records(), feed == null ? SourceView.absent() : feed));
     }
-    for (JsonNode feed : feeds.values()) {
-      ObjectNode row = feed.deepCopy();
-      all.add(FeedsText.coversAll(feed) ? row.put("records", total(feed.path("kind"))) : row);
+    for (SourceView feed : feeds.values()) {
+      all.add(new Row(feed, FeedsText.coversAll(feed) ? total(feed.kind()) : 0, feed));
     }
     all.sort(
-        Comparator.comparing((JsonNode row) -> -row.path("records").asLong())
-            .thenComparing(Rates::name));
+        Comparator.comparing((Row row) -> -row.records())
+            .thenComparing(row -> Rates.name(row.scope())));
     return all;
   }
 
-  private long total(JsonNode kind) {
+  private long total(String kind) {
     long total = 0;
-    for (JsonNode scope : top.path("scopes")) {
-      total += scope.path("kind").equals(kind) ? scope.path("records").asLong() : 0;
+    for (ScopeCount scope : top.scopes()) {
+      total += scope.kind().equals(kind) ? scope.records() : 0;
     }
     return total;
   }
 
   /** An nftables map holds packet marks where a farm has backend addresses. */
-  private static String targetHeading(JsonNode backends) {
-    long marks =
-        backends.findValuesAsText("data").stream().filter(data -> data.startsWith("0x")).count();
+  private static String targetHeading(List<BackendCount> backends) {
+    long marks = backends.stream().filter(backend -> backend.data().startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
-  private void feeds(List<JsonNode> feeds, int most) {
+  private void feeds(List<Row> feeds, int most) {
     Grid grid =
         Grid.of(
             Grid.left(FeedsText.HEADING, 40),
@@ -156,17 +162,14 @@ final class TopText {
             Grid.left("LINK", 6),
             Grid.left("INGEST", 7),
             Grid.right("EVENTS/S", 12));
-    for (JsonNode feed : feeds.subList(0, Math.min(most, feeds.size()))) {
-      boolean fed = feed.has("connected");
+    for (Row row : feeds.subList(0, Math.min(most, feeds.size()))) {
+      SourceView feed = row.source();
+      boolean fed = feed.hasConnected();
       grid.row(
-          FeedsText.label(feed),
-          feed.path("records").asLong(),
-          !fed ? "" : feed.path("connected").asBoolean() ? "up" : "DOWN",
-          !fed
-              ? ""
-              : feed.path("ingesting").asBoolean()
-                  ? "yes"
-                  : feed.path("started").asBoolean() ? "no" : "stopped",
+          FeedsText.label(row.scope()),
+          row.records(),
+          !fed ? "" : feed.connected() ? "up" : "DOWN",
+          !fed ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
           fed ? Rates.text(rates.events().getOrDefault(Rates.name(feed), 0.0)) : "");
     }
     out.append(grid);
@@ -174,7 +177,7 @@ final class TopText {
   }
 
   private void backends(int most) {
-    JsonNode backends = top.path("backends");
+    List<BackendCount> backends = top.backends();
     if (backends.isEmpty()) {
       return;
     }
@@ -186,20 +189,20 @@ final class TopText {
             Grid.left(targetHeading(backends), 24),
             Grid.right("RECORDS", 8));
     int rows = 0;
-    for (JsonNode backend : backends) {
+    for (BackendCount backend : backends) {
       if (rows++ < most) {
         grid.row(
-            backend.path("scope").asText(),
-            backend.path("port").asText("-"),
-            !backend.has("service")
+            backend.scope(),
+            backend.hasPort() ? Long.toString(backend.port()) : "-",
+            !backend.hasService()
                 ? ""
                 : PlaceText.isHere(backend) ? PlaceText.service(backend) : "not on this host",
             PlaceText.backend(backend),
-            backend.path("sessions").asLong());
+            backend.sessions());
       }
     }
     out.append(grid);
-    more(rows - most + top.path("moreBackends").asLong());
+    more(rows - most + top.moreBackends());
   }
 
   private void more(long count) {
@@ -211,7 +214,7 @@ final class TopText {
   private String failovers() {
     StringBuilder text = new StringBuilder();
     int rows = 0;
-    for (JsonNode change : top.path("failovers")) {
+    for (LeaderChange change : top.failovers()) {
       if (rows++ < MAX_FAILOVERS) {
         text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
         text.append(Columns.fit(failover(change), Columns.WIDTH)).append('\n');
@@ -220,16 +223,12 @@ final class TopText {
     return text.toString();
   }
 
-  private static String failover(JsonNode change) {
-    String from = change.hasNonNull("from") ? change.path("from").asText() + " -> " : "";
-    return Ages.second(change.path("at"))
+  private static String failover(LeaderChange change) {
+    String from = change.hasFrom() ? change.from() + " -> " : "";
+    return Ages.second(change.at())
         + "  "
-        + Columns.fit(from + change.path("to").asText(), 24)
-        + (change.path("leaderlessMs").asLong() > 0
-            ? ", no leader for " + change.path("leaderlessMs").asLong() + " ms"
-            : "")
-        + (change.hasNonNull("ingestingMs")
-            ? ", ready after " + change.path("ingestingMs").asLong() + " ms"
-            : "");
+        + Columns.fit(from + change.to(), 24)
+        + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
+        + (change.hasIngestingMs() ? ", ready after " + change.ingestingMs() + " ms" : "");
   }
 }

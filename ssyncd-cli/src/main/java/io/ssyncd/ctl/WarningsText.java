@@ -1,8 +1,7 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.Foreign;
-import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningGroups;
@@ -16,17 +15,17 @@ final class WarningsText {
   private WarningsText() {}
 
   /** Returns the blocks after an empty line, or nothing if there are no warnings. */
-  static String of(JsonNode json) {
-    if (json.isEmpty()) {
+  static String of(List<WarningView> views) {
+    if (views.isEmpty()) {
       return "";
     }
     List<Warning> warnings = new ArrayList<>();
     Map<Warning, String> advice = new HashMap<>();
-    for (JsonNode each : json) {
-      Warning warning = WarningsJson.read(each);
+    for (WarningView each : views) {
+      Warning warning = each.toWarning();
       warnings.add(warning);
       // A later daemon may know more codes than this program. A 1.0.0 daemon sends no advice.
-      advice.putIfAbsent(warning, each.path("advice").asText(WarningCatalogue.adviceFor(warning)));
+      advice.putIfAbsent(warning, each.adviceOr(WarningCatalogue.adviceFor(warning)));
     }
     StringBuilder out = new StringBuilder("\n");
     for (List<Warning> group : WarningGroups.of(warnings)) {

@@ -3,6 +3,7 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.RecordChange;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -82,7 +83,7 @@ final class WatchCommand extends BaseCommand {
               request,
               item -> {
                 context.warnIfSecretsSkipped(item);
-                if (item.has("op")) {
+                if (new RecordChange(item).hasOp()) {
                   print(context, item);
                   if (++seen[0] == count) {
                     throw new Enough();
@@ -99,24 +100,20 @@ final class WatchCommand extends BaseCommand {
     if (context.isJson()) {
       context.printVersionedJson(item);
     } else {
-      context.printUtf8(line(item) + "\n");
+      context.printUtf8(line(new RecordChange(item)) + "\n");
     }
     context.flush();
   }
 
-  static String line(ObjectNode item) {
-    String op = item.path("op").asText();
+  static String line(RecordChange item) {
+    String op = item.op();
     String place =
         switch (op) {
           case "restored" -> "all records";
-          case "clear" ->
-              item.hasNonNull("scope")
-                  ? Rates.name(item)
-                  : "all " + item.path("kind").asText() + " records";
+          case "clear" -> item.hasScope() ? Rates.name(item) : "all " + item.kind() + " records";
           default -> RecordText.place(item);
         };
     String value = op.equals("put") ? ": " + RecordText.value(item) : "";
-    return Foreign.shown(
-        item.path("index").asLong() + " " + Columns.left(op, 8) + " " + place + value);
+    return Foreign.shown(item.index() + " " + Columns.left(op, 8) + " " + place + value);
   }
 }

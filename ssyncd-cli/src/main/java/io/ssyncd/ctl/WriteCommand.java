@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.WriteResponse;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -81,7 +82,7 @@ final class WriteCommand extends BaseCommand {
     } else {
       WriteText.print(answer, kinds, context);
     }
-    if (answer.result().path("lastKnown").asBoolean() && !lastKnown) {
+    if (new WriteResponse(answer.result()).lastKnown() && !lastKnown) {
       context
           .err()
           .println(

@@ -1,16 +1,16 @@
 package io.ssyncd.ctl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.ssyncd.cli.Foreign;
+import io.ssyncd.cli.response.WriteResponse;
+import io.ssyncd.cli.response.WriteResponse.ScopeReport;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * {@code write} for people: the report, on standard error. Standard output has the old tool's line
@@ -24,26 +24,26 @@ final class WriteText {
   private WriteText() {}
 
   static void print(Answer answer, ArrayNode kinds, CliContext context) {
-    JsonNode report = answer.result();
-    if (!report.path("dryRun").asBoolean() && !context.isInteractive()) {
+    WriteResponse report = new WriteResponse(answer.result());
+    if (!report.dryRun() && !context.isInteractive()) {
       oldLines(report, kinds, answer.exit() == 0).forEach(context::printLegacy);
     }
     report(report).forEach(context.err()::println);
   }
 
   /** Returns the old tool's line for each kind. */
-  static List<String> oldLines(JsonNode report, ArrayNode kinds, boolean succeeded) {
+  static List<String> oldLines(WriteResponse report, ArrayNode kinds, boolean succeeded) {
     return written(report, kinds).stream()
         .map(kind -> line(kind, succeeded || isComplete(report, kind)))
         .toList();
   }
 
   /** What was asked for, and what else {@code all} was here. */
-  private static Set<String> written(JsonNode report, ArrayNode kinds) {
+  private static Set<String> written(WriteResponse report, ArrayNode kinds) {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
-    report.path("scopes").forEach(scope -> written.add(scope.path("kind").asText()));
-    report.path("errorsByKind").fieldNames().forEachRemaining(written::add);
+    report.scopes().forEach(scope -> written.add(scope.kind()));
+    written.addAll(report.errorsByKind().keySet());
     return written;
   }
 
@@ -57,16 +57,16 @@ final class WriteText {
     };
   }
 
-  private static boolean isComplete(JsonNode report, String kind) {
-    if (!report.path("result").asText().equals("partial")) {
+  private static boolean isComplete(WriteResponse report, String kind) {
+    if (!report.result().equals("partial")) {
       return false;
     }
     if (hasError(report, kind)) {
       return false;
     }
-    for (JsonNode scope : report.path("scopes")) {
-      if (scope.path("kind").asText().equals(kind)
-          && (scope.path("refused").asLong() > 0 || scope.path("mismatched").asLong() > 0)) {
+    for (ScopeReport scope : report.scopes()) {
+      if (scope.kind().equals(kind)
+          && (scope.refused().orElse(0) > 0 || scope.mismatched().orElse(0) > 0)) {
         return false;
       }
     }
@@ -77,12 +77,12 @@ final class WriteText {
    * An error without a kind, such as a node that is behind, concerns all kinds. A 1.0.0 daemon
    * attributes no error to a kind, so no kind is reported as written beside one that failed.
    */
-  private static boolean hasError(JsonNode report, String kind) {
-    int attributed = 0;
-    for (JsonNode count : report.path("errorsByKind")) {
-      attributed += count.asInt();
+  private static boolean hasError(WriteResponse report, String kind) {
+    long attributed = 0;
+    for (long count : report.errorsByKind().values()) {
+      attributed += count;
     }
-    return report.path("errorsByKind").has(kind) || attributed < report.path("errors").size();
+    return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
   }
 
   /** As people say it; JSON has the milliseconds. */
@@ -102,66 +102,60 @@ final class WriteText {
         : "%d h %d min ago".formatted(age.toHours(), age.toMinutesPart());
   }
 
-  static List<String> report(JsonNode report) {
+  static List<String> report(WriteResponse report) {
     List<String> lines = new ArrayList<>();
     lines.add(
         String.format(
             "%s%s: log index %d, took %d ms%s",
-            report.path("result").asText(),
-            report.path("dryRun").asBoolean() ? " (dry run: nothing was changed)" : "",
-            report.path("index").asLong(),
-            report.path("durationMs").asLong(),
-            report.path("lastKnown").asBoolean()
+            report.result(),
+            report.dryRun() ? " (dry run: nothing was changed)" : "",
+            report.index(),
+            report.durationMs(),
+            report.lastKnown()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
-                    + age(report.path("stateAgeMs").asLong())
+                    + age(report.stateAgeMs())
                 : ""));
-    for (JsonNode scope : report.path("scopes")) {
+    for (ScopeReport scope : report.scopes()) {
       lines.add(
-          scope.path("kind").asText()
+          scope.kind()
               + " "
-              + Foreign.shown(scope.path("scope").asText())
+              + Foreign.shown(scope.scope())
               + ": "
-              + counts(scope, report.path("dryRun").asBoolean()));
-      for (Map.Entry<String, JsonNode> reason : scope.path("reasons").properties()) {
+              + counts(scope, report.dryRun()));
+      for (Map.Entry<String, Long> reason : scope.reasons().entrySet()) {
         boolean expired = reason.getKey().equals("expired");
         lines.add(
-            (expired ? "  skipped, " : "  refused, ")
-                + reason.getKey()
-                + ": "
-                + reason.getValue().asLong());
+            (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
-      scope.path("examples").forEach(e -> lines.add("  " + Foreign.shown(e.asText())));
+      scope.examples().forEach(e -> lines.add("  " + Foreign.shown(e)));
       planned(scope, lines);
-      scope.path("notes").forEach(n -> lines.add("  note: " + Foreign.shown(n.asText())));
+      scope.notes().forEach(n -> lines.add("  note: " + Foreign.shown(n)));
     }
-    report.path("notes").forEach(n -> lines.add("note: " + Foreign.shown(n.asText())));
-    report.path("errors").forEach(e -> lines.add("error: " + Foreign.shown(e.asText())));
+    report.notes().forEach(n -> lines.add("note: " + Foreign.shown(n)));
+    report.errors().forEach(e -> lines.add("error: " + Foreign.shown(e)));
     return lines;
   }
 
-  private static String counts(JsonNode scope, boolean dryRun) {
-    Map<String, String> words = new LinkedHashMap<>();
-    words.put("applied", dryRun ? "to write" : "written");
-    words.put("unchanged", "already present");
-    words.put("removed", dryRun ? "to remove" : "removed");
-    words.put("refused", "refused");
-    words.put("mismatched", "failed verification");
-    words.put("extra", "found only on this host");
-    return words.entrySet().stream()
-        .filter(each -> each.getKey().equals("applied") || scope.path(each.getKey()).asLong() > 0)
-        .map(each -> scope.path(each.getKey()).asLong() + " " + each.getValue())
-        .collect(Collectors.joining(", "));
+  private static String counts(ScopeReport scope, boolean dryRun) {
+    return scope.applied().orElse(0)
+        + (dryRun ? " to write" : " written")
+        + countIfPositive(scope.unchanged(), "already present")
+        + countIfPositive(scope.removed(), dryRun ? "to remove" : "removed")
+        + countIfPositive(scope.refused(), "refused")
+        + countIfPositive(scope.mismatched(), "failed verification")
+        + countIfPositive(scope.extra(), "found only on this host");
+  }
+
+  private static String countIfPositive(OptionalLong count, String label) {
+    return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
   }
 
   /** A report names some records of each verb, and counts all of them. */
-  private static void planned(JsonNode scope, List<String> lines) {
-    JsonNode planned = scope.path("planned");
-    planned.forEach(each -> lines.add("  would " + Foreign.shown(each.asText())));
-    long all =
-        scope.path("applied").asLong()
-            + scope.path("removed").asLong()
-            + scope.path("extra").asLong();
+  private static void planned(ScopeReport scope, List<String> lines) {
+    List<String> planned = scope.planned();
+    planned.forEach(each -> lines.add("  would " + Foreign.shown(each)));
+    long all = scope.applied().orElse(0) + scope.removed().orElse(0) + scope.extra().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

@@ -3,6 +3,8 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataActionResponse;
+import io.ssyncd.cli.response.DataStatusResponse;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -23,7 +25,7 @@ class DataTextTest {
 
   @Test
   void dataStatusHasARowForEachCopy() throws IOException {
-    assertThat(DataText.status(JsonText.read("{\"sets\": " + SETS + "}")))
+    assertThat(DataText.status(new DataStatusResponse(JsonText.read("{\"sets\": " + SETS + "}"))))
         .isEqualTo(
             """
             www: live on lb1, newest snapshot 7-812 taken at 2026-01-01T12:04:10Z
@@ -59,7 +61,10 @@ class DataTextTest {
 
   @Test
   void aDryRunSaysThatItIsOne() throws IOException {
-    assertThat(DataText.dropped(JsonText.read("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}")))
+    assertThat(
+            DataText.dropped(
+                new DataActionResponse(
+                    JsonText.read("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}"))))
         .isEqualTo("would destroy t/c/x\n");
   }
 }

@@ -3,6 +3,10 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.FilesDiffResponse;
+import io.ssyncd.cli.response.FilesHistoryResponse;
+import io.ssyncd.cli.response.FilesPublishResponse;
+import io.ssyncd.cli.response.FilesStatusResponse;
 import java.io.IOException;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +45,7 @@ class FilesTextTest {
                 + member("lb3", false, true, "")
                 + "]}]}");
 
-    assertThat(FilesText.status(status, NOW))
+    assertThat(FilesText.status(new FilesStatusResponse(status), NOW))
         .isEqualTo(
             """
             haproxy, /etc/haproxy: NOT EQUAL, version 1042 from lb1 at 2026-01-01T00:00:00Z
@@ -61,7 +65,7 @@ class FilesTextTest {
         json(
             "{'sets': [{'name': 'web', 'path': '/srv/web', 'equal': false, 'current': null,"
                 + " 'coming': null, 'members': []}]}");
-    assertThat(FilesText.status(status, NOW).replaceAll("\\s+", " "))
+    assertThat(FilesText.status(new FilesStatusResponse(status), NOW).replaceAll("\\s+", " "))
         .contains("NO VERSION YET", "ssyncdctl files write web");
   }
 
@@ -99,7 +103,7 @@ class FilesTextTest {
                 + "', 'why': "
                 + (why == null ? "null" : "'" + why + "'")
                 + "}");
-    return FilesText.published(end).replaceAll("\\s+", " ");
+    return FilesText.published(new FilesPublishResponse(end)).replaceAll("\\s+", " ");
   }
 
   @Test
@@ -113,7 +117,7 @@ class FilesTextTest {
             "{'current': 1042, 'versions': [{"
                 + String.join("}, {", refused, tried, VERSION)
                 + "}]}");
-    assertThat(FilesText.history(history))
+    assertThat(FilesText.history(new FilesHistoryResponse(history)))
         .isEqualTo(
             """
                   1050  2026-01-01T00:01:00Z  lb2          refused: lb1: no backend x
@@ -131,7 +135,7 @@ class FilesTextTest {
                 + " 'after': {'mode': '0640'}, 'lines': ['@@ line 7', '-a\\u001b[2J', '+\\tb']},"
                 + " {'path': 'certs/shop.pem', 'change': 'changed', 'what': ['content'],"
                 + " 'before': {}, 'after': {}, 'hidden': 'private'}]}");
-    assertThat(FilesDiffText.of(diff))
+    assertThat(FilesDiffText.of(new FilesDiffResponse(diff)))
         .isEqualTo(
             """
             - version 1042
@@ -145,7 +149,7 @@ class FilesTextTest {
             certs/shop.pem: changed: content; private file, content hidden (use --reveal as
               root)
             """);
-    assertThat(FilesDiffText.of(json("{'against': 'lb2', 'files': []}")))
+    assertThat(FilesDiffText.of(new FilesDiffResponse(json("{'against': 'lb2', 'files': []}"))))
         .isEqualTo("No differences from lb2.\n");
   }
 }

@@ -3,6 +3,7 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.response.ImportReport;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +34,7 @@ class ImportTextTest {
         "scopes":[{"kind":"http","scope":"f\\u001b1","count":10},
         {"kind":"recent","scope":"T1","count":1}],"notes":["ages are too small"]}
         """;
-    assertThat(ImportText.report(new ObjectMapper().readTree(json)))
+    assertThat(ImportText.report(new ImportReport(new ObjectMapper().readTree(json))))
         .contains(
             "legacy master 10.0.0.1:7777: connected 2 times, 12 s, all records received",
             "http: 12 messages: 10 added, 1 updated, 0 unchanged, 0 skipped refreshes, 0 outdated,"

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.daemon.control.ControlSocket;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.daemon.control.Requests;
@@ -96,7 +97,7 @@ class KindsTest {
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");
     }
-    assertThat(FeedsText.of(status, Instant.EPOCH, 10, true))
+    assertThat(FeedsText.of(new StatusResponse(status), Instant.EPOCH, 10, true))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 

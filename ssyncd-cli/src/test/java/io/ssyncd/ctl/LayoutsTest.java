@@ -6,6 +6,11 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.Verdicts;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.SearchResponse;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.node.WarningCode;
 import java.time.Duration;
@@ -208,7 +213,7 @@ class LayoutsTest {
   @Test
   void longAddressesAreNotCut() {
     String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
-    assertThat(MembersText.of(extreme().path("members"))).contains(address);
+    assertThat(MembersText.of(new ClusterView(extreme()).members())).contains(address);
     assertThat(text(extreme(), Exit.DEGRADED)).contains(address);
   }
 
@@ -222,7 +227,11 @@ class LayoutsTest {
         .put("scope", "ip a b")
         .put("records", 100);
     top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
-    assertThat(TopText.of(top, Rates.between(top, top), 24))
+    assertThat(
+            TopText.of(
+                new TopResponse(top),
+                Rates.between(new TopResponse(top), new TopResponse(top)),
+                24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
   }
@@ -278,7 +287,7 @@ class LayoutsTest {
 
     fits(text(status, Exit.OK));
     fits(StatusText.of(new Answer(Exit.DEGRADED, status), NOW, Integer.MAX_VALUE, true));
-    fits(MembersText.of(status.path("members")));
+    fits(MembersText.of(new ClusterView(status).members()));
     String some = text(status, Exit.OK);
     assertThat(some)
         .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
@@ -290,14 +299,15 @@ class LayoutsTest {
     ObjectNode three = healthy(3, 0);
     ((ObjectNode) three.path("members").get(2)).put("reachable", false);
     three.put("inSync", false);
-    assertThat(Verdicts.quorum(three)).startsWith("AT RISK: 2 of 3");
-    assertThat(Verdicts.sync(three, Columns::name)).isEqualTo("NOT IN SYNC: cannot reach lb3");
+    assertThat(Verdicts.quorum(new StatusResponse(three))).startsWith("AT RISK: 2 of 3");
+    assertThat(Verdicts.sync(new StatusResponse(three), Columns::name))
+        .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
-    assertThat(Verdicts.quorum(three)).startsWith("LOST: 1 of 3");
-    assertThat(Verdicts.leader(three, Columns::name)).startsWith("NONE");
-    assertThat(Verdicts.quorum(healthy(2, 0))).startsWith("AT RISK");
+    assertThat(Verdicts.quorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
+    assertThat(Verdicts.leader(new StatusResponse(three), Columns::name)).startsWith("NONE");
+    assertThat(Verdicts.quorum(new StatusResponse(healthy(2, 0)))).startsWith("AT RISK");
     ObjectNode aside = healthy(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {
       aside
@@ -307,8 +317,11 @@ class LayoutsTest {
           .putObject("fields")
           .put("member", name);
     }
-    assertThat(Verdicts.quorum(aside)).startsWith("AT RISK").endsWith("2 in maintenance mode");
-    assertThat(Verdicts.quorum(healthy(5, 0))).endsWith("; 2 more members may fail");
+    assertThat(Verdicts.quorum(new StatusResponse(aside)))
+        .startsWith("AT RISK")
+        .endsWith("2 in maintenance mode");
+    assertThat(Verdicts.quorum(new StatusResponse(healthy(5, 0))))
+        .endsWith("; 2 more members may fail");
   }
 
   /** A member that was dead for an hour was shown 0 entries behind. */
@@ -318,7 +331,8 @@ class LayoutsTest {
     ((ObjectNode) status.path("members").get(2)).put("reachable", false);
 
     assertThat(text(status, Exit.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
-    assertThat(MembersText.of(status.path("members"))).containsPattern("lb3 .* NO +912 +- +- ");
+    assertThat(MembersText.of(new ClusterView(status).members()))
+        .containsPattern("lb3 .* NO +912 +- +- ");
   }
 
   @Test
@@ -326,7 +340,9 @@ class LayoutsTest {
     ObjectNode status = healthy(3, 0).put("inSync", false);
     ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
 
-    assertThat(Verdicts.sync(status, Columns::name)).contains("lb2").doesNotContain("NOT IN SYNC");
+    assertThat(Verdicts.sync(new StatusResponse(status), Columns::name))
+        .contains("lb2")
+        .doesNotContain("NOT IN SYNC");
   }
 
   @Test
@@ -378,7 +394,7 @@ class LayoutsTest {
     }
     Rates rates = new Rates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
     for (int lines : new int[] {24, 50, 1000}) {
-      String text = TopText.of(top, rates, lines);
+      String text = TopText.of(new TopResponse(top), rates, lines);
       fits(text);
       assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
@@ -407,9 +423,9 @@ class LayoutsTest {
     ObjectNode later = top.deepCopy();
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
-    Rates rates = Rates.between(top, later);
+    Rates rates = Rates.between(new TopResponse(top), new TopResponse(later));
 
-    String text = TopText.of(later, rates, 24);
+    String text = TopText.of(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
     assertThat(text)
         .contains("10.0 log entries")
@@ -426,7 +442,7 @@ class LayoutsTest {
     before.putArray("feeds");
     after.putArray("feeds");
 
-    assertThat(Rates.between(before, after).entries()).isZero();
+    assertThat(Rates.between(new TopResponse(before), new TopResponse(after)).entries()).isZero();
   }
 
   @Test
@@ -439,7 +455,7 @@ class LayoutsTest {
     match.put("lastAccessMs", 1_767_225_600_000L);
     match.putObject("since").put("index", 120).put("at", NOW.toString()).put("certain", false);
     match.putObject("latest").put("index", 130).put("at", NOW.toString());
-    String text = FindCommand.text(found);
+    String text = FindCommand.text(new SearchResponse(found));
     fits(text);
     assertThat(text.replaceAll("\\s+", " "))
         .contains(
@@ -447,7 +463,7 @@ class LayoutsTest {
         .contains("at log index 120", "possibly before index 100", "updated at index 130");
 
     match.putObject("since").putNull("index").putNull("at").put("certain", true);
-    assertThat(FindCommand.text(found).replaceAll("\\s+", " "))
+    assertThat(FindCommand.text(new SearchResponse(found)).replaceAll("\\s+", " "))
         .contains("assigned before log index 100");
   }
 
@@ -464,7 +480,7 @@ class LayoutsTest {
     put.put("ttl", 64).put("lastSeenMs", 1_767_225_600_000L);
     put.putArray("stampsMs").add(1_767_225_600_000L);
     changes.addObject().put("index", 130).put("at", NOW.toString()).put("op", "clear");
-    String text = HistoryCommand.text(history);
+    String text = HistoryCommand.text(new SearchResponse(history));
 
     assertThat(text).contains("index 100 to 912", "3 older", "no longer exists");
     fits(text);
@@ -476,18 +492,22 @@ class LayoutsTest {
     session.put("listener", 0).put("service", 1).put("port", 443).put("serviceName", "web");
     session.put("serviceHere", true).put("key", "abc").put("backend", 0);
     session.put("address", "10.0.0.11").put("backendPort", 8080).put("backendHere", true);
-    assertThat(RecordText.place(session)).isEqualTo("http shop, port 443, service web, key abc");
-    assertThat(RecordText.value(session)).startsWith("backend 10.0.0.11:8080, last used ");
+    assertThat(RecordText.place(new RecordView(session)))
+        .isEqualTo("http shop, port 443, service web, key abc");
+    assertThat(RecordText.value(new RecordView(session)))
+        .startsWith("backend 10.0.0.11:8080, last used ");
 
     session.putNull("serviceName").put("address", "2001:db8::1");
-    assertThat(RecordText.place(session)).contains("port 443, service #1, ");
-    assertThat(RecordText.value(session)).startsWith("backend [2001:db8::1]:8080, ");
+    assertThat(RecordText.place(new RecordView(session))).contains("port 443, service #1, ");
+    assertThat(RecordText.value(new RecordView(session)))
+        .startsWith("backend [2001:db8::1]:8080, ");
 
     session.putNull("backendPort").put("backendHere", false);
-    assertThat(RecordText.value(session)).startsWith("backend 2001:db8::1 (not on this host), ");
+    assertThat(RecordText.value(new RecordView(session)))
+        .startsWith("backend 2001:db8::1 (not on this host), ");
 
     session.put("service", 195948557).put("serviceHere", false);
-    assertThat(RecordText.place(session))
+    assertThat(RecordText.place(new RecordView(session)))
         .contains("port 443, service #195948557 (not on this host), ");
   }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.cli.response.PurgeResponse;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -10,10 +11,11 @@ class PurgeTextTest {
   void whatWentAndWhoseFilesAreRidOfIt() throws IOException {
     assertThat(
             PurgeCommand.text(
-                JsonText.read(
-                    "{\"result\":\"done\",\"scopes\":[{\"kind\":\"http\",\"scope\":\"f1\","
-                        + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
-                        + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}")))
+                new PurgeResponse(
+                    JsonText.read(
+                        "{\"result\":\"done\",\"scopes\":[{\"kind\":\"http\",\"scope\":\"f1\","
+                            + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
+                            + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}"))))
         .isEqualTo(
             "purged 3 records: http f1 2, recent T1 1\n" + "Erased from disk on: lb1, lb2\n");
   }
@@ -22,9 +24,10 @@ class PurgeTextTest {
   void whoIsAwayIsNamed() throws IOException {
     assertThat(
             PurgeCommand.text(
-                JsonText.read(
-                    "{\"result\":\"incomplete\",\"scopes\":[],"
-                        + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}")))
+                new PurgeResponse(
+                    JsonText.read(
+                        "{\"result\":\"incomplete\",\"scopes\":[],"
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}"))))
         .isEqualTo(
             "purged 0 records\n"
                 + "Erased from disk on: lb1\n"
@@ -36,10 +39,11 @@ class PurgeTextTest {
   void whatAProgramCannotTakeOutIsNotCalledGone() throws IOException {
     assertThat(
             PurgeCommand.text(
-                JsonText.read(
-                    "{\"result\":\"incomplete\",\"scopes\":[{\"kind\":\"custom\","
-                        + "\"scope\":\"cellar\",\"records\":1}],\"stays\":[\"custom cellar\"],"
-                        + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}")))
+                new PurgeResponse(
+                    JsonText.read(
+                        "{\"result\":\"incomplete\",\"scopes\":[{\"kind\":\"custom\","
+                            + "\"scope\":\"cellar\",\"records\":1}],\"stays\":[\"custom cellar\"],"
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}"))))
         .isEqualTo(
             "purged 1 record: custom cellar 1\n"
                 + "Erased from disk on: lb1\n"

@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.cli.Verdicts;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.util.List;
@@ -31,7 +34,7 @@ class WarningsTextTest {
             warning("nft-map-missing", "no set backends", "lb1", "nft"),
             warning("not-ready", "lb2 is not ready", "lb2", "nft"));
 
-    assertThat(WarningsText.of(WarningsJson.of(warnings)))
+    assertThat(render(WarningsJson.of(warnings)))
         .isEqualTo(
             """
 
@@ -51,7 +54,7 @@ class WarningsTextTest {
         json(
             "[{'code':'lag','text':'lb2'},{'code':'sink-failed','text':'x'},{'code':'lag','text':'lb3'}]");
 
-    assertThat(WarningsText.of(old))
+    assertThat(render(old))
         .isEqualTo(
             """
 
@@ -65,7 +68,7 @@ class WarningsTextTest {
 
   @Test
   void showsTheAdviceOfALaterDaemon() throws IOException {
-    assertThat(WarningsText.of(json("[{'code':'later','text':'x','advice':'Do this.'}]")))
+    assertThat(render(json("[{'code':'later','text':'x','advice':'Do this.'}]")))
         .isEqualTo("\n! later: x\n  -> Do this.\n");
   }
 
@@ -75,12 +78,20 @@ class WarningsTextTest {
         "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";
 
-    assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'b'}"))))
+    assertThat(
+            Verdicts.quorum(new StatusResponse(json(status.formatted(",'fields':{'member':'b'}")))))
         .endsWith("1 in maintenance mode");
-    assertThat(Verdicts.quorum(json(status.formatted(",'fields':{'member':'c'}"))))
+    assertThat(
+            Verdicts.quorum(new StatusResponse(json(status.formatted(",'fields':{'member':'c'}")))))
         .doesNotContain("maintenance");
-    assertThat(Verdicts.quorum(json(status.formatted(""))))
+    assertThat(Verdicts.quorum(new StatusResponse(json(status.formatted("")))))
         .as("a 1.0.0 daemon sends no fields")
         .endsWith("1 in maintenance mode");
+  }
+
+  private static String render(JsonNode warnings) {
+    return WarningsText.of(
+        new ClusterView(JsonNodeFactory.instance.objectNode().set("warnings", warnings))
+            .warnings());
   }
 }

@@ -3,13 +3,15 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.response.WriteResponse;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class WriteTextTest {
   private static List<String> report(String scope) throws Exception {
     String json = "{'result':'ok','dryRun':true,'scopes':[" + scope + "]}";
-    return WriteText.report(new ObjectMapper().readTree(json.replace('\'', '"')));
+    return WriteText.report(
+        new WriteResponse(new ObjectMapper().readTree(json.replace('\'', '"'))));
   }
 
   /** Twenty records were named of a thousand, as if these were all. */
@@ -41,7 +43,9 @@ class WriteTextTest {
     ObjectMapper mapper = new ObjectMapper();
     String json = "{'result':'partial','scopes':[{'kind':'http'}]," + errors + "}";
     return WriteText.oldLines(
-        mapper.readTree(json.replace('\'', '"')), mapper.createArrayNode().add("http"), false);
+        new WriteResponse(mapper.readTree(json.replace('\'', '"'))),
+        mapper.createArrayNode().add("http"),
+        false);
   }
 
   @Test

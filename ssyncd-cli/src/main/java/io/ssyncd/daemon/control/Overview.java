@@ -8,6 +8,8 @@ import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.PlaceText;
 import io.ssyncd.cli.Verdicts;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.SyncNode;
@@ -93,7 +95,7 @@ public final class Overview {
     document.put("at", Instant.now().toString());
     document.put("health", HEALTH.get(StatusJson.exit(status)));
     if (!all.path("awaited").isEmpty()) {
-      document.put("upgrade", Verdicts.upgrade(all, Foreign::shown));
+      document.put("upgrade", Verdicts.upgrade(new StatusResponse(all), Foreign::shown));
     }
     document.set("warnings", warnings(status));
     document.set("feeds", feeds(status));
@@ -234,7 +236,7 @@ public final class Overview {
               row.path("kind").asText(),
               row.path("scope").asText(),
               service(row),
-              PlaceText.backend(row)),
+              PlaceText.backend(new RecordView(row))),
           row.path("sessions").asLong(),
           Long::sum);
     }
@@ -252,6 +254,6 @@ public final class Overview {
   }
 
   private static String service(JsonNode place) {
-    return place.has("service") ? PlaceText.of(place) : "";
+    return place.has("service") ? PlaceText.of(new RecordView(place)) : "";
   }
 }

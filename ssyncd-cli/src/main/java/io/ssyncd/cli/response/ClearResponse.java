@@ -1,0 +1,17 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Map;
+
+/** The response to {@code clear}. */
+public final class ClearResponse extends JsonView {
+
+  public ClearResponse(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns how many records were removed from each local table or map. */
+  public Map<String, Long> emptied() {
+    return countsOf(field("emptied"));
+  }
+}

@@ -1,0 +1,61 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The fields that the responses to {@code status} and {@code top} share. The response to {@code
+ * members} has only {@link #members}.
+ */
+public class ClusterView extends JsonView {
+  private static final String WARNINGS = "warnings";
+
+  public ClusterView(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns the name of the responding member. */
+  public String node() {
+    return string("node");
+  }
+
+  public String state() {
+    return string("state");
+  }
+
+  public long term() {
+    return field("term").asLong();
+  }
+
+  public long appliedIndex() {
+    return field("appliedIndex").asLong();
+  }
+
+  public boolean quorum() {
+    return field("quorum").asBoolean();
+  }
+
+  /** Returns the members, or none if the daemon is not in a cluster. */
+  public List<MemberView> members() {
+    return listOf(field("members"), MemberView::new);
+  }
+
+  public List<WarningView> warnings() {
+    return listOf(field(WARNINGS), WarningView::new);
+  }
+
+  /** Returns the warnings unparsed, for JSON output. */
+  public JsonNode warningsJson() {
+    return field(WARNINGS);
+  }
+
+  /** Returns the name of the leader, if one is known. */
+  public Optional<String> leader() {
+    return Optional.ofNullable(field("leader").textValue());
+  }
+
+  public boolean isLeader(MemberView member) {
+    return member.name().equals(leader().orElse(null));
+  }
+}

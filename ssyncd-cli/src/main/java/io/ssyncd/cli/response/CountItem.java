@@ -1,0 +1,26 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** A record count in the responses to {@code count} and {@code import}. */
+public final class CountItem extends ScopeView {
+  private static final String SERVICES = "services";
+
+  public CountItem(JsonNode json) {
+    super(json);
+  }
+
+  public long count() {
+    return field("count").asLong();
+  }
+
+  public boolean hasServices() {
+    return json().has(SERVICES);
+  }
+
+  /** Returns the count of each service of a farm. */
+  public List<CountItem> services() {
+    return listOf(field(SERVICES), CountItem::new);
+  }
+}

@@ -1,0 +1,28 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code data start}, {@code snapshot}, {@code pull} or {@code drop}. */
+public final class DataActionResponse extends JsonView {
+
+  public DataActionResponse(JsonNode json) {
+    super(json);
+  }
+
+  public String set() {
+    return string("set");
+  }
+
+  public String generation() {
+    return string("generation");
+  }
+
+  public boolean dryRun() {
+    return field("dryRun").asBoolean();
+  }
+
+  public List<String> dropped() {
+    return strings("dropped");
+  }
+}

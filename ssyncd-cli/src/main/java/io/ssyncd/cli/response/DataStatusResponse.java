@@ -1,0 +1,117 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code data status}. */
+public final class DataStatusResponse extends JsonView {
+
+  public DataStatusResponse(JsonNode json) {
+    super(json);
+  }
+
+  public List<Dataset> sets() {
+    return listOf(field("sets"), Dataset::new);
+  }
+
+  /** A dataset and its replicas. */
+  public static final class Dataset extends JsonView {
+    private static final String LIVE = "live";
+
+    Dataset(JsonNode json) {
+      super(json);
+    }
+
+    public String name() {
+      return string("name");
+    }
+
+    public boolean isStarted() {
+      return json().hasNonNull(LIVE);
+    }
+
+    /** Returns the member on which the dataset is or was last writable. */
+    public String live() {
+      return string(LIVE);
+    }
+
+    public boolean serving() {
+      return field("serving").asBoolean();
+    }
+
+    public String origin() {
+      return string("origin");
+    }
+
+    /** Returns the snapshots, oldest first. */
+    public List<Generation> generations() {
+      return listOf(field("generations"), Generation::new);
+    }
+
+    public List<DatasetReplica> copies() {
+      return listOf(field("copies"), DatasetReplica::new);
+    }
+
+    /** Returns the members on which an operation is failing. */
+    public List<String> failing() {
+      return strings("failing");
+    }
+
+    public List<String> preservedCopies() {
+      return strings("aside");
+    }
+  }
+
+  /** A snapshot of a dataset. */
+  public static final class Generation extends JsonView {
+
+    Generation(JsonNode json) {
+      super(json);
+    }
+
+    public String name() {
+      return string("name");
+    }
+
+    public String at() {
+      return timestamp("at");
+    }
+  }
+
+  /** The replica of a dataset on one member. */
+  public static final class DatasetReplica extends JsonView {
+    private static final String AGE_SECONDS = "ageSeconds";
+
+    DatasetReplica(JsonNode json) {
+      super(json);
+    }
+
+    public String member() {
+      return string("member");
+    }
+
+    public boolean reachable() {
+      return field("reachable").asBoolean();
+    }
+
+    public String state() {
+      return string("state");
+    }
+
+    public String generation() {
+      return string("holds", "-");
+    }
+
+    public boolean hasAgeSeconds() {
+      return json().hasNonNull(AGE_SECONDS);
+    }
+
+    public long ageSeconds() {
+      return field(AGE_SECONDS).asLong();
+    }
+
+    public long bytesBehind() {
+      return field("bytesBehind").asLong();
+    }
+  }
+}

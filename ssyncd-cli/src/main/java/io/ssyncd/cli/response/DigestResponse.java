@@ -1,0 +1,76 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code digest}. */
+public final class DigestResponse extends JsonView {
+
+  public DigestResponse(JsonNode json) {
+    super(json);
+  }
+
+  public long index() {
+    return field("index").asLong();
+  }
+
+  public String result() {
+    return string("result");
+  }
+
+  /** Returns the digests of the entire replicated state. */
+  public List<MemberDigest> members() {
+    return listOf(field("members"), MemberDigest::new);
+  }
+
+  public List<ScopeDigests> scopes() {
+    return listOf(field("scopes"), ScopeDigests::new);
+  }
+
+  /** The digests of one farm, table or map. */
+  public static final class ScopeDigests extends ScopeView {
+
+    ScopeDigests(JsonNode json) {
+      super(json);
+    }
+
+    public List<MemberDigest> members() {
+      return listOf(field("members"), MemberDigest::new);
+    }
+  }
+
+  /** The digest that one member computed. */
+  public static final class MemberDigest extends JsonView {
+    private static final String RECORDS = "records";
+    private static final String DIGEST = "digest";
+
+    MemberDigest(JsonNode json) {
+      super(json);
+    }
+
+    public String name() {
+      return string("name");
+    }
+
+    /** Returns the outcome, such as {@code equal} or {@code differs}. */
+    public String result() {
+      return string("result");
+    }
+
+    public boolean hasRecords() {
+      return json().hasNonNull(RECORDS);
+    }
+
+    public long records() {
+      return field(RECORDS).asLong();
+    }
+
+    public boolean hasDigest() {
+      return json().hasNonNull(DIGEST);
+    }
+
+    public String digest() {
+      return string(DIGEST);
+    }
+  }
+}

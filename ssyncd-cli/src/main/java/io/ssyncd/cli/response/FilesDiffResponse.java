@@ -1,0 +1,76 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code files diff}. */
+public final class FilesDiffResponse extends JsonView {
+  private static final String WITHHELD = "withheld";
+
+  public FilesDiffResponse(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns a member name or version number, or an empty string if no version exists. */
+  public String against() {
+    return string("against");
+  }
+
+  public List<FileDiff> files() {
+    return listOf(field("files"), FileDiff::new);
+  }
+
+  /** Returns how many differing files were omitted. */
+  public long more() {
+    return field("more").asLong();
+  }
+
+  public boolean hasWithheld() {
+    return json().hasNonNull(WITHHELD);
+  }
+
+  /** Describes the files that this host cannot replicate. */
+  public String withheld() {
+    return string(WITHHELD);
+  }
+
+  /** The difference in one file. */
+  public static final class FileDiff extends JsonView {
+
+    FileDiff(JsonNode json) {
+      super(json);
+    }
+
+    public String path() {
+      return string("path");
+    }
+
+    public String change() {
+      return string("change");
+    }
+
+    /** Returns the attributes that differ, such as {@code content}. */
+    public List<String> what() {
+      return strings("what");
+    }
+
+    public List<String> lines() {
+      return strings("lines");
+    }
+
+    /** Returns why the content is not shown, or an empty string. */
+    public String hidden() {
+      return string("hidden", "");
+    }
+
+    /** Returns the old value of an attribute, or a dash. */
+    public String before(String attribute) {
+      return field("before").path(attribute).asText("-");
+    }
+
+    /** Returns the new value of an attribute, or a dash. */
+    public String after(String attribute) {
+      return field("after").path(attribute).asText("-");
+    }
+  }
+}

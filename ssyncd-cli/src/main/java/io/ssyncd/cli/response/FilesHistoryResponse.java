@@ -1,0 +1,21 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code files history}. */
+public final class FilesHistoryResponse extends JsonView {
+
+  public FilesHistoryResponse(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns the number of the version in use. */
+  public long current() {
+    return field("current").asLong();
+  }
+
+  public List<FileSetVersion> versions() {
+    return listOf(field("versions"), FileSetVersion::new);
+  }
+}

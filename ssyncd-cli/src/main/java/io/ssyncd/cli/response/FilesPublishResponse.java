@@ -1,0 +1,33 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+
+/** The response to {@code files write} or {@code files restore}. */
+public final class FilesPublishResponse extends JsonView {
+
+  public FilesPublishResponse(JsonNode json) {
+    super(json);
+  }
+
+  public String set() {
+    return string("set");
+  }
+
+  public String result() {
+    return string("result");
+  }
+
+  public long number() {
+    return field("number").asLong();
+  }
+
+  /** Returns the number of the previous version, or 0 if there is none. */
+  public long base() {
+    return field("base").asLong();
+  }
+
+  /** Returns the reason for a refusal or rollback. */
+  public String why() {
+    return string("why", "");
+  }
+}

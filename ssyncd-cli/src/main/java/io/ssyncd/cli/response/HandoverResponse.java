@@ -1,0 +1,40 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+
+/** The response to {@code switch}, {@code maintenance}, {@code drain} or {@code quit}. */
+public final class HandoverResponse extends JsonView {
+  private static final String SUCCESSOR = "successor";
+  private static final String FORCED = "forced";
+
+  public HandoverResponse(JsonNode json) {
+    super(json);
+  }
+
+  public boolean hasSuccessor() {
+    return json().hasNonNull(SUCCESSOR);
+  }
+
+  public String successor() {
+    return string(SUCCESSOR, "");
+  }
+
+  public boolean hasForced() {
+    return json().hasNonNull(FORCED);
+  }
+
+  /** Returns the objection that {@code --force} overrode. */
+  public String forced() {
+    return string(FORCED);
+  }
+
+  /** Returns the process ID of a daemon that is exiting. */
+  public long pid() {
+    return field("pid").asLong();
+  }
+
+  /** Returns how much longer than usual the exit may take. */
+  public long delaySeconds() {
+    return field("delaySeconds").asLong();
+  }
+}

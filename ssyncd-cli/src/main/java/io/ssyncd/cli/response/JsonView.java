@@ -1,0 +1,84 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.function.Function;
+
+/**
+ * The base class of the typed views. A view neither copies nor changes its JSON. Each accessor
+ * reads the JSON again, and returns a new collection.
+ */
+abstract class JsonView {
+  private final JsonNode json;
+
+  JsonView(JsonNode json) {
+    this.json = json;
+  }
+
+  final JsonNode json() {
+    return json;
+  }
+
+  /** Returns a missing node if the field does not exist. */
+  final JsonNode field(String name) {
+    return json.path(name);
+  }
+
+  /** Returns an empty string if the field is missing, and the word {@code null} if it is null. */
+  final String string(String name) {
+    return field(name).asText();
+  }
+
+  /** Returns {@code fallback} if the field is missing or null. */
+  final String string(String name, String fallback) {
+    return field(name).asText(fallback);
+  }
+
+  /** Returns an ISO-8601 instant, or a dash if the field is missing or null. */
+  final String timestamp(String name) {
+    return string(name, "-");
+  }
+
+  final OptionalLong optionalLong(String name) {
+    JsonNode value = field(name);
+    return value.isNumber() ? OptionalLong.of(value.asLong()) : OptionalLong.empty();
+  }
+
+  final List<String> strings(String name) {
+    return listOf(field(name), JsonNode::asText);
+  }
+
+  final List<Long> longs(String name) {
+    return listOf(field(name), JsonNode::asLong);
+  }
+
+  /** Returns the fields of an object in document order. */
+  final Map<String, String> stringMap(String name) {
+    Map<String, String> values = new LinkedHashMap<>();
+    for (Map.Entry<String, JsonNode> entry : field(name).properties()) {
+      values.put(entry.getKey(), entry.getValue().asText());
+    }
+    return values;
+  }
+
+  /** Returns the numeric fields of an object in document order. */
+  static Map<String, Long> countsOf(JsonNode object) {
+    Map<String, Long> counts = new LinkedHashMap<>();
+    for (Map.Entry<String, JsonNode> entry : object.properties()) {
+      counts.put(entry.getKey(), entry.getValue().asLong());
+    }
+    return counts;
+  }
+
+  static <T> List<T> listOf(JsonNode array, Function<JsonNode, T> view) {
+    List<T> elements = new ArrayList<>(array.size());
+    for (JsonNode element : array) {
+      elements.add(view.apply(element));
+    }
+    return elements;
+  }
+}

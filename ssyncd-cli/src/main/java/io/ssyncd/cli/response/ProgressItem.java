@@ -1,0 +1,15 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+
+/** A streamed item that names the current step of a long request. */
+public final class ProgressItem extends JsonView {
+
+  public ProgressItem(JsonNode json) {
+    super(json);
+  }
+
+  public String step() {
+    return string("step");
+  }
+}

@@ -1,0 +1,161 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/**
+ * A record of any kind. The fields that are present tell the kind: a session has a listener, an
+ * xt_recent entry has timestamps, and other kinds have a text. Keys and backend addresses are
+ * bytes, one ISO-8859-1 character each.
+ */
+public class RecordView extends ScopeView {
+  private static final String KEY = "key";
+  private static final String NAME = "name";
+  private static final String LISTENER = "listener";
+  private static final String PORT = "port";
+  private static final String SERVICE = "service";
+  private static final String SERVICE_NAME = "serviceName";
+  private static final String BACKEND = "backend";
+  private static final String BACKEND_PORT = "backendPort";
+  private static final String DATA = "data";
+  private static final String STAMPS_MS = "stampsMs";
+  private static final String TEXT = "text";
+
+  public RecordView(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns whether the record has a key, even a hidden one. */
+  public boolean hasKey() {
+    return json().has(KEY);
+  }
+
+  public boolean hasVisibleKey() {
+    return json().hasNonNull(KEY);
+  }
+
+  public boolean isKeyHidden() {
+    return field(KEY).isNull();
+  }
+
+  public String key() {
+    return string(KEY);
+  }
+
+  public boolean hasName() {
+    return json().hasNonNull(NAME);
+  }
+
+  /** Returns the alias that stands for a secret key. */
+  public String name() {
+    return string(NAME);
+  }
+
+  /** Returns the backend address of a session, or the client address of another record. */
+  public String address() {
+    return string("address");
+  }
+
+  public boolean hasListener() {
+    return json().has(LISTENER);
+  }
+
+  public long listener() {
+    return field(LISTENER).asLong();
+  }
+
+  public boolean hasPort() {
+    return json().hasNonNull(PORT);
+  }
+
+  public long port() {
+    return field(PORT).asLong();
+  }
+
+  public boolean hasService() {
+    return json().has(SERVICE);
+  }
+
+  public long service() {
+    return field(SERVICE).asLong();
+  }
+
+  public boolean hasServiceName() {
+    return json().hasNonNull(SERVICE_NAME);
+  }
+
+  public String serviceName() {
+    return string(SERVICE_NAME);
+  }
+
+  /** Returns whether this host's Pound has the service. The default is true. */
+  public boolean serviceHere() {
+    return field("serviceHere").asBoolean(true);
+  }
+
+  public boolean hasBackend() {
+    return json().has(BACKEND);
+  }
+
+  public long backend() {
+    return field(BACKEND).asLong();
+  }
+
+  public boolean hasBackendPort() {
+    return json().hasNonNull(BACKEND_PORT);
+  }
+
+  public long backendPort() {
+    return field(BACKEND_PORT).asLong();
+  }
+
+  /** Returns whether this host's Pound has the backend. The default is true. */
+  public boolean backendHere() {
+    return field("backendHere").asBoolean(true);
+  }
+
+  public boolean hasData() {
+    return json().has(DATA);
+  }
+
+  /** Returns the value of an nftables element, such as a packet mark. */
+  public String data() {
+    return string(DATA);
+  }
+
+  /** Returns when a session was last used, in milliseconds since 1970. */
+  public long lastAccessMs() {
+    return field("lastAccessMs").asLong();
+  }
+
+  public boolean hasStampsMs() {
+    return json().has(STAMPS_MS);
+  }
+
+  /** Returns the times of an entry's packets, in milliseconds since 1970. */
+  public List<Long> stampsMs() {
+    return longs(STAMPS_MS);
+  }
+
+  public long lastSeenMs() {
+    return field("lastSeenMs").asLong();
+  }
+
+  public int ttl() {
+    return field("ttl").asInt();
+  }
+
+  public boolean hasText() {
+    return json().has(TEXT);
+  }
+
+  /** Returns the value as the record kind describes it. */
+  public String text() {
+    return string(TEXT);
+  }
+
+  /** Returns whether the daemon sent null in place of the record. */
+  public boolean isNull() {
+    return json().isNull();
+  }
+}

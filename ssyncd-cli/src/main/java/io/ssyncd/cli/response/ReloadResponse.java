@@ -1,0 +1,29 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** The response to {@code reload}. */
+public final class ReloadResponse extends JsonView {
+
+  public ReloadResponse(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns the keys whose new values are in effect. */
+  public List<String> changed() {
+    return strings("taken");
+  }
+
+  public List<String> needingRestart() {
+    return strings("restart");
+  }
+
+  public List<String> failed() {
+    return strings("failed");
+  }
+
+  public List<String> warnings() {
+    return strings("warnings");
+  }
+}

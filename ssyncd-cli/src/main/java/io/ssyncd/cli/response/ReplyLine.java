@@ -1,0 +1,39 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import org.jspecify.annotations.Nullable;
+
+/** One line of a reply on the control socket: a streamed item, an error or the final result. */
+public final class ReplyLine extends JsonView {
+  private static final String ERROR = "error";
+
+  public ReplyLine(JsonNode json) {
+    super(json);
+  }
+
+  public boolean hasError() {
+    return json().hasNonNull(ERROR);
+  }
+
+  public String error() {
+    return string(ERROR);
+  }
+
+  /** Returns the streamed item, or null if this line ends the reply. */
+  public @Nullable ObjectNode item() {
+    return field("item") instanceof ObjectNode item ? item : null;
+  }
+
+  /** Returns the result, which is an empty object if the daemon sent none. */
+  public ObjectNode result() {
+    return field("result") instanceof ObjectNode result
+        ? result
+        : JsonNodeFactory.instance.objectNode();
+  }
+
+  public int exitOr(int fallback) {
+    return field("exit").asInt(fallback);
+  }
+}

@@ -1,0 +1,15 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+
+/** The number of records in one farm, table or map. */
+public final class ScopeCount extends ScopeView {
+
+  public ScopeCount(JsonNode json) {
+    super(json);
+  }
+
+  public long records() {
+    return field("records").asLong();
+  }
+}

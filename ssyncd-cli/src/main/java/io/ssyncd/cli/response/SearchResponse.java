@@ -1,0 +1,119 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/**
+ * The response to {@code find} or {@code history}. Other searches share only {@link
+ * #secretsSkipped}.
+ */
+public final class SearchResponse extends JsonView {
+
+  public SearchResponse(JsonNode json) {
+    super(json);
+  }
+
+  /** Returns whether the caller lacked permission to search secret keys. */
+  public boolean secretsSkipped() {
+    return field("secretsSkipped").asBoolean();
+  }
+
+  public LogRange log() {
+    return new LogRange(field("log"));
+  }
+
+  /** Returns whether more records match than are listed. */
+  public boolean more() {
+    return field("more").asBoolean();
+  }
+
+  public List<Match> matches() {
+    return listOf(field("matches"), Match::new);
+  }
+
+  public List<RecordHistory> records() {
+    return listOf(field("records"), RecordHistory::new);
+  }
+
+  /** The first and last index of the Raft log that was searched. */
+  public static final class LogRange extends JsonView {
+
+    LogRange(JsonNode json) {
+      super(json);
+    }
+
+    public long from() {
+      return field("from").asLong();
+    }
+
+    public long to() {
+      return field("to").asLong();
+    }
+  }
+
+  /** A record that {@code find} found. */
+  public static final class Match extends RecordView {
+
+    Match(JsonNode json) {
+      super(json);
+    }
+
+    /** Returns the entry that made the assignment. */
+    public LogPosition since() {
+      return new LogPosition(field("since"));
+    }
+
+    /** Returns the entry that last updated the record. */
+    public LogPosition latest() {
+      return new LogPosition(field("latest"));
+    }
+  }
+
+  /** A log entry. It has no index if it precedes the oldest entry in the log. */
+  public static final class LogPosition extends JsonView {
+    private static final String INDEX = "index";
+
+    LogPosition(JsonNode json) {
+      super(json);
+    }
+
+    public boolean hasIndex() {
+      return json().hasNonNull(INDEX);
+    }
+
+    public long index() {
+      return field(INDEX).asLong();
+    }
+
+    public String at() {
+      return timestamp("at");
+    }
+
+    /** Returns false if an earlier, compacted entry may have made the same assignment. */
+    public boolean certain() {
+      return field("certain").asBoolean();
+    }
+  }
+
+  /** A record with its changes. */
+  public static final class RecordHistory extends RecordView {
+
+    RecordHistory(JsonNode json) {
+      super(json);
+    }
+
+    /** Returns how many older changes were omitted. */
+    public long older() {
+      return field("older").asLong();
+    }
+
+    public List<RecordChange> changes() {
+      return listOf(field("changes"), RecordChange::new);
+    }
+
+    /** Returns whether the record still exists. */
+    public boolean held() {
+      return field("held").asBoolean();
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.util.List;
+
+/** The result of a {@code snapshot} subcommand. */
+public final class SnapshotResponse extends JsonView {
+
+  public SnapshotResponse(JsonNode json) {
+    super(json);
+  }
+
+  public String cluster() {
+    return string("cluster");
+  }
+
+  public String member() {
+    return string("member");
+  }
+
+  public long index() {
+    return field("index").asLong();
+  }
+
+  public String savedAt() {
+    return timestamp("savedAt");
+  }
+
+  public List<ScopeCount> scopes() {
+    return listOf(field("scopes"), ScopeCount::new);
+  }
+
+  /** Returns how many records a restore kept because they are newer than the file. */
+  public long kept() {
+    return field("kept").asLong();
+  }
+
+  /** Returns whether an unfinished restore was discarded. */
+  public boolean abandoned() {
+    return field("abandoned").asBoolean();
+  }
+
+  public boolean hasKind(String kind) {
+    return json().has(kind);
+  }
+
+  public long recordsOf(String kind) {
+    return field(kind).asLong();
+  }
+
+  /** A streamed part of a snapshot file. */
+  public static final class Chunk extends JsonView {
+
+    public Chunk(JsonNode json) {
+      super(json);
+    }
+
+    /** Decodes the bytes, and throws if they are not valid Base64. */
+    public byte[] data() throws IOException {
+      return field("data").binaryValue();
+    }
+  }
+}

@@ -1,0 +1,92 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+
+/** One sample of {@code top}. Its counters are totals since the daemon started. */
+public final class TopResponse extends ClusterView {
+
+  public TopResponse(JsonNode json) {
+    super(json);
+  }
+
+  public String at() {
+    return timestamp("at");
+  }
+
+  public long changes() {
+    return field("changes").asLong();
+  }
+
+  public List<SourceView> feeds() {
+    return listOf(field("feeds"), SourceView::new);
+  }
+
+  public List<ScopeCount> scopes() {
+    return listOf(field("scopes"), ScopeCount::new);
+  }
+
+  public List<BackendCount> backends() {
+    return listOf(field("backends"), BackendCount::new);
+  }
+
+  /** Returns how many backends the daemon omitted. */
+  public long moreBackends() {
+    return field("moreBackends").asLong();
+  }
+
+  public List<LeaderChange> failovers() {
+    return listOf(field("failovers"), LeaderChange::new);
+  }
+
+  /** The number of records that point to one backend or packet mark. */
+  public static final class BackendCount extends RecordView {
+
+    BackendCount(JsonNode json) {
+      super(json);
+    }
+
+    public long sessions() {
+      return field("sessions").asLong();
+    }
+  }
+
+  /** A past change of the leader. */
+  public static final class LeaderChange extends JsonView {
+    private static final String FROM = "from";
+    private static final String INGESTING_MS = "ingestingMs";
+
+    LeaderChange(JsonNode json) {
+      super(json);
+    }
+
+    public String at() {
+      return timestamp("at");
+    }
+
+    public boolean hasFrom() {
+      return json().hasNonNull(FROM);
+    }
+
+    public String from() {
+      return string(FROM);
+    }
+
+    public String to() {
+      return string("to");
+    }
+
+    public long leaderlessMs() {
+      return field("leaderlessMs").asLong();
+    }
+
+    public boolean hasIngestingMs() {
+      return json().hasNonNull(INGESTING_MS);
+    }
+
+    /** Returns how long the new leader took to begin ingesting. */
+    public long ingestingMs() {
+      return field(INGESTING_MS).asLong();
+    }
+  }
+}

@@ -1,0 +1,109 @@
+package io.ssyncd.cli.response;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/** The response to {@code write}. */
+public final class WriteResponse extends JsonView {
+
+  public WriteResponse(JsonNode json) {
+    super(json);
+  }
+
+  public String result() {
+    return string("result");
+  }
+
+  public boolean dryRun() {
+    return field("dryRun").asBoolean();
+  }
+
+  public long index() {
+    return field("index").asLong();
+  }
+
+  public long durationMs() {
+    return field("durationMs").asLong();
+  }
+
+  /** Returns whether the records came from the local replica without a quorum. */
+  public boolean lastKnown() {
+    return field("lastKnown").asBoolean();
+  }
+
+  /** Returns how long ago the local replica was known to be current. */
+  public long stateAgeMs() {
+    return field("stateAgeMs").asLong();
+  }
+
+  public List<ScopeReport> scopes() {
+    return listOf(field("scopes"), ScopeReport::new);
+  }
+
+  public List<String> notes() {
+    return strings("notes");
+  }
+
+  public List<String> errors() {
+    return strings("errors");
+  }
+
+  /** Returns the number of errors of each record kind. A 1.0.0 daemon sends none. */
+  public Map<String, Long> errorsByKind() {
+    return countsOf(field("errorsByKind"));
+  }
+
+  /** The outcome of a write to one farm, table or map. */
+  public static final class ScopeReport extends ScopeView {
+
+    ScopeReport(JsonNode json) {
+      super(json);
+    }
+
+    public OptionalLong applied() {
+      return optionalLong("applied");
+    }
+
+    public OptionalLong unchanged() {
+      return optionalLong("unchanged");
+    }
+
+    public OptionalLong removed() {
+      return optionalLong("removed");
+    }
+
+    public OptionalLong refused() {
+      return optionalLong("refused");
+    }
+
+    /** Returns how many records failed verification. */
+    public OptionalLong mismatched() {
+      return optionalLong("mismatched");
+    }
+
+    /** Returns how many records exist only on this host. */
+    public OptionalLong extra() {
+      return optionalLong("extra");
+    }
+
+    /** Returns the number of refused or skipped records by reason. */
+    public Map<String, Long> reasons() {
+      return countsOf(field("reasons"));
+    }
+
+    public List<String> examples() {
+      return strings("examples");
+    }
+
+    /** Returns a sample of what a dry run would do. */
+    public List<String> planned() {
+      return strings("planned");
+    }
+
+    public List<String> notes() {
+      return strings("notes");
+    }
+  }
+}

@@ -1,0 +1,63 @@
+package io.ssyncd.cli.response;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.entry;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class ResponseViewsTest {
+  private static JsonNode json(String text) throws IOException {
+    return new ObjectMapper().readTree(text.replace('\'', '"'));
+  }
+
+  @Test
+  void missingStatusFieldsHaveDefaults() throws IOException {
+    StatusResponse status = new StatusResponse(json("{}"));
+    assertThat(status.leader()).isEmpty();
+    assertThat(status.term()).isZero();
+    assertThat(status.quorum()).isFalse();
+    assertThat(status.stateSince()).isEqualTo("-");
+    assertThat(status.members()).isEmpty();
+    assertThat(status.standbySyncs()).isEmpty();
+    assertThat(status.recordCounts()).isEmpty();
+    assertThat(status.keepalived().vip()).isEqualTo("unwatched");
+    assertThat(status.sinkAt(3).hasLastError()).isFalse();
+  }
+
+  @Test
+  void memberOfAnOlderDaemonIsAVoterWithoutReadiness() throws IOException {
+    MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
+    assertThat(member.voter()).isTrue();
+    assertThat(member.hasReadiness()).isFalse();
+    assertThat(member.readiness().subjects()).isEmpty();
+    assertThat(member.state()).isEqualTo("-");
+    assertThat(member.lagMs()).isEmpty();
+  }
+
+  @Test
+  void nullLeaderMatchesNoMember() throws IOException {
+    ClusterView cluster = new ClusterView(json("{'leader':null,'members':[{'name':'null'}]}"));
+    assertThat(cluster.isLeader(cluster.members().get(0))).isFalse();
+  }
+
+  @Test
+  void distinguishesHiddenKeysFromMissingKeys() throws IOException {
+    RecordView hidden = new RecordView(json("{'key':null}"));
+    assertThat(hidden.hasKey()).isTrue();
+    assertThat(hidden.isKeyHidden()).isTrue();
+    assertThat(hidden.hasVisibleKey()).isFalse();
+
+    RecordView keyless = new RecordView(json("{}"));
+    assertThat(keyless.hasKey()).isFalse();
+    assertThat(keyless.isKeyHidden()).isFalse();
+  }
+
+  @Test
+  void mapsKeepDocumentOrder() throws IOException {
+    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).emptied())
+        .containsExactly(entry("z", 2L), entry("a", 1L));
+  }
+}
