@@ -31,7 +31,8 @@ final class FeedsText {
     this.mostRows = mostRows;
   }
 
-  static String of(StatusResponse status, Instant now, int mostRows, boolean verbose) {
+  static String of(StatusResponse status, Instant now, int mostRows, Verbosity verbosity) {
+    boolean verbose = verbosity == Verbosity.VERBOSE;
     FeedsText text = new FeedsText(status, now, mostRows);
     text.feeds(verbose);
     if (verbose) {

@@ -10,9 +10,13 @@ final class Grid {
    *
    * @param head its heading
    * @param width in columns of the terminal
-   * @param right whether its cells are at the right
    */
-  record Column(String head, int width, boolean right) {}
+  record Column(String head, int width, Alignment alignment) {}
+
+  enum Alignment {
+    LEFT,
+    RIGHT
+  }
 
   private final List<Column> columns;
   private final StringBuilder out = new StringBuilder();
@@ -34,11 +38,11 @@ final class Grid {
   }
 
   static Column left(String head, int width) {
-    return new Column(head, width, false);
+    return new Column(head, width, Alignment.LEFT);
   }
 
   static Column right(String head, int width) {
-    return new Column(head, width, true);
+    return new Column(head, width, Alignment.RIGHT);
   }
 
   /** Text, or numbers, which are rounded rather than cut. */
@@ -53,7 +57,7 @@ final class Grid {
               : String.valueOf(cell);
       line.append(i == 0 ? "" : " ");
       line.append(
-          column.right()
+          column.alignment() == Alignment.RIGHT
               ? Columns.right(text, column.width())
               : Columns.left(text, column.width()));
     }

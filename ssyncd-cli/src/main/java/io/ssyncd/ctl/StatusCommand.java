@@ -47,7 +47,8 @@ final class StatusCommand extends BaseCommand {
     try {
       Answer answer = ask(context);
       int rows = all ? Integer.MAX_VALUE : MOST_ROWS;
-      return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbose));
+      Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
+      return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbosity));
     } catch (ControlException e) {
       return absent(context, e);
     }

@@ -36,9 +36,9 @@ final class StatusText {
    * Renders the daemon's response.
    *
    * @param mostRows the maximum number of rows in a table
-   * @param verbose whether to add Raft positions, internal states and write counts
    */
-  static String of(Answer answer, Instant now, int mostRows, boolean verbose) {
+  static String of(Answer answer, Instant now, int mostRows, Verbosity verbosity) {
+    boolean verbose = verbosity == Verbosity.VERBOSE;
     StatusResponse status = new StatusResponse(answer.result());
     StatusText text = new StatusText(status, now, mostRows);
     text.out.append(Prose.of("", "  ", Headline.of(answer))).append('\n');
@@ -52,7 +52,7 @@ final class StatusText {
         text.positions();
       }
     }
-    text.out.append(FeedsText.of(status, now, mostRows, verbose));
+    text.out.append(FeedsText.of(status, now, mostRows, verbosity));
     text.materialise(verbose);
     text.plannedCosts();
     text.out.append(WarningsText.of(status.warnings()));

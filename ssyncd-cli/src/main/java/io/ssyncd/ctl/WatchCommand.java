@@ -63,7 +63,7 @@ final class WatchCommand extends BaseCommand {
     private static final long serialVersionUID = 1L;
 
     Enough() {
-      super(null, null, false, false);
+      super(null, null, /* enableSuppression= */ false, /* writableStackTrace= */ false);
     }
   }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.ssyncd.cli.Foreign;
 import io.ssyncd.cli.response.WriteResponse;
 import io.ssyncd.cli.response.WriteResponse.ScopeReport;
+import io.ssyncd.daemon.control.Exit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -26,15 +27,15 @@ final class WriteText {
   static void print(Answer answer, ArrayNode kinds, CliContext context) {
     WriteResponse report = new WriteResponse(answer.result());
     if (!report.dryRun() && !context.isInteractive()) {
-      oldLines(report, kinds, answer.exit() == 0).forEach(context::printLegacy);
+      oldLines(report, kinds, answer.exit()).forEach(context::printLegacy);
     }
     report(report).forEach(context.err()::println);
   }
 
   /** Returns the old tool's line for each kind. */
-  static List<String> oldLines(WriteResponse report, ArrayNode kinds, boolean succeeded) {
+  static List<String> oldLines(WriteResponse report, ArrayNode kinds, int exit) {
     return written(report, kinds).stream()
-        .map(kind -> line(kind, succeeded || isComplete(report, kind)))
+        .map(kind -> line(kind, exit == Exit.OK || isComplete(report, kind)))
         .toList();
   }
 

@@ -51,7 +51,7 @@ class DataTextTest {
                 new Answer(0, (ObjectNode) JsonText.read("{\"data\": " + SETS + "}")),
                 Instant.EPOCH,
                 10,
-                false))
+                Verbosity.NORMAL))
         .containsIgnoringWhitespaces(
             "Dataset www: live on lb1; lb2 up to date, 4 s old; lb3 behind, 6 d 0 h old,"
                 + " unreachable;",

@@ -25,10 +25,21 @@ class FilesTextTest {
     return JsonText.read(text.replace('\'', '"'));
   }
 
-  private static String member(String name, boolean there, boolean equal, String text) {
+  private enum FilesState {
+    EQUAL,
+    DIFFERENT,
+    UNREACHABLE
+  }
+
+  private static String member(String name, FilesState state, String text) {
     return ("{'name': '%s', 'reachable': %b, 'equal': %b, 'number': 1042, 'digest': '%s',"
             + " 'readAt': '2026-01-01T00:04:00Z', 'text': '%s'}")
-        .formatted(name, there, equal, "0123456789abcdef".repeat(4), text);
+        .formatted(
+            name,
+            state != FilesState.UNREACHABLE,
+            state != FilesState.DIFFERENT,
+            "0123456789abcdef".repeat(4),
+            text);
   }
 
   @Test
@@ -38,11 +49,14 @@ class FilesTextTest {
             "{'sets': [{'name': 'haproxy', 'path': '/etc/haproxy', 'equal': false, 'current': {"
                 + VERSION
                 + "}, 'coming': null, 'members': ["
-                + member("lb1", true, true, "")
+                + member("lb1", FilesState.EQUAL, "")
                 + ", "
-                + member("lb2", true, false, "its check refuses version 1042: line 7: no backend x")
+                + member(
+                    "lb2",
+                    FilesState.DIFFERENT,
+                    "its check refuses version 1042: line 7: no backend x")
                 + ", "
-                + member("lb3", false, true, "")
+                + member("lb3", FilesState.UNREACHABLE, "")
                 + "]}]}");
 
     assertThat(FilesText.status(new FilesStatusResponse(status), NOW))

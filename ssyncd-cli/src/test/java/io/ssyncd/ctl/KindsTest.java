@@ -97,7 +97,7 @@ class KindsTest {
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");
     }
-    assertThat(FeedsText.of(new StatusResponse(status), Instant.EPOCH, 10, true))
+    assertThat(FeedsText.of(new StatusResponse(status), Instant.EPOCH, 10, Verbosity.VERBOSE))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 

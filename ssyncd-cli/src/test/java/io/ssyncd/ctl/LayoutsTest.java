@@ -131,7 +131,7 @@ class LayoutsTest {
   }
 
   private static String text(ObjectNode status, int exit) {
-    return StatusText.of(new Answer(exit, status), NOW, 10, false);
+    return StatusText.of(new Answer(exit, status), NOW, 10, Verbosity.NORMAL);
   }
 
   private static ObjectNode member(ObjectNode status, int index) {
@@ -255,7 +255,7 @@ class LayoutsTest {
         .containsPattern("http f1 +1000 OK")
         .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
-    assertThat(StatusText.of(new Answer(Exit.OK, healthy(3, 1)), NOW, 10, true))
+    assertThat(StatusText.of(new Answer(Exit.OK, healthy(3, 1)), NOW, 10, Verbosity.VERBOSE))
         .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
     fits(text);
   }
@@ -286,7 +286,9 @@ class LayoutsTest {
     ObjectNode status = extreme();
 
     fits(text(status, Exit.OK));
-    fits(StatusText.of(new Answer(Exit.DEGRADED, status), NOW, Integer.MAX_VALUE, true));
+    fits(
+        StatusText.of(
+            new Answer(Exit.DEGRADED, status), NOW, Integer.MAX_VALUE, Verbosity.VERBOSE));
     fits(MembersText.of(new ClusterView(status).members()));
     String some = text(status, Exit.OK);
     assertThat(some)

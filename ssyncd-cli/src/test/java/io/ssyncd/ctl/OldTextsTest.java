@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -261,7 +262,7 @@ class OldTextsTest {
   /** Both outputs, of a tool that writes to a terminal. */
   private String said(Requests daemon, String... verb) throws IOException {
     ByteArrayOutputStream both = new ByteArrayOutputStream();
-    run(new Terminal(false, true, true, false), daemon, both, both, verb);
+    run(Terminal.of("12", Map.of()), daemon, both, both, verb);
     return both.toString(StandardCharsets.UTF_8);
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.cli.response.WriteResponse;
+import io.ssyncd.daemon.control.Exit;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -45,7 +46,7 @@ class WriteTextTest {
     return WriteText.oldLines(
         new WriteResponse(mapper.readTree(json.replace('\'', '"'))),
         mapper.createArrayNode().add("http"),
-        false);
+        Exit.REFUSED);
   }
 
   @Test
