@@ -5,6 +5,8 @@ import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.Writers;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
@@ -55,7 +57,7 @@ final class SetLoop {
   private final AtomicBoolean due = new AtomicBoolean(true);
   private volatile boolean ending;
 
-  private Duration retry = RETRY;
+  private final Backoff retry = new Backoff(RETRY, RETRY_MOST);
 
   SetLoop(Cluster cluster, LocalSet local, Writers writers) {
     this.name = local.name;
@@ -66,8 +68,7 @@ final class SetLoop {
     this.standby = new DatasetStandby(cluster, local, follower, leader, state);
     this.offers = new SnapshotOffers(cluster, local, leader, state);
     this.readiness = new DatasetReadiness(cluster, follower, state);
-    this.thread = new Thread(this::run, "data-" + name);
-    thread.setDaemon(true);
+    this.thread = Threads.newDaemon("data-" + name, this::run);
   }
 
   // ---- any thread ----
@@ -205,7 +206,7 @@ final class SetLoop {
     try {
       Duration pause = step();
       state.failure = null;
-      retry = RETRY;
+      retry.reset();
       return pause;
     } catch (IOException | RuntimeException e) {
       if (ending || epoch != cluster.epoch()) {
@@ -219,11 +220,11 @@ final class SetLoop {
       }
       state.failure = e;
       failures.increment();
-      retry = Collections.min(List.of(retry.multipliedBy(2), RETRY_MOST));
+      retry.increase();
       // Space comes back slowly, and a disk is not to be filled again all the time.
       return DataException.reasonOf(e) == Reason.FULL
           ? RETRY_MOST.plusNanos(System.nanoTime() - began)
-          : retry;
+          : retry.current();
     }
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DataException;
 import io.ssyncd.data.DataException.Reason;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.source.program.ProgramFile;
@@ -218,9 +219,7 @@ class Program {
       log.debug("{}", this);
       this.child = start(arguments);
       this.process = child.process();
-      Thread thread = new Thread(this::listen, "data-stderr");
-      thread.setDaemon(true);
-      thread.start();
+      Threads.startDaemon("data-stderr", this::listen);
     }
 
     private void listen() {

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.session.Bytes;
@@ -115,9 +116,7 @@ public final class Poundctl {
 
   private <T> T read(Process process, Reader<T> output) throws IOException, InterruptedException {
     FutureTask<T> reading = new FutureTask<>(() -> output.read(process.getInputStream()));
-    Thread reader = new Thread(reading, "poundctl");
-    reader.setDaemon(true);
-    reader.start();
+    Threads.startDaemon("poundctl", reading);
     try {
       T result = reading.get(tool.timeout().toMillis(), TimeUnit.MILLISECONDS);
       check(process);
