@@ -6,14 +6,21 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.GeneralCodingRules.ACCESS_STANDARD_STREAMS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.AccessTarget.CodeUnitAccessTarget;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaConstructor;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.file.AtomicFile;
 import java.nio.file.StandardCopyOption;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
 
 /** Of how code is written; {@link HouseRulesTest} checks them. */
 final class CodingRules {
@@ -133,6 +140,20 @@ final class CodingRules {
             "ZfsAside");
   }
 
+  /** The simulator, the test kit and the benchmarks are not part of the product. */
+  @ArchTest
+  static final ArchRule threadsAreCreatedInOneClass =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(
+              "io.ssyncd.pound.standin..", "io.ssyncd.testkit..", "io.ssyncd.bench..")
+          .and()
+          .doNotBelongToAnyOf(Threads.class)
+          .should()
+          .accessTargetWhere(
+              describe("a thread is created or made a daemon", CodingRules::bypassesThreads))
+          .because("Threads gives every thread a name and sets its daemon flag");
+
   @ArchTest
   static void everyPackageSaysWhatItIsFor(JavaClasses classes) {
     Set<String> silent = new TreeSet<>();
@@ -149,5 +170,23 @@ final class CodingRules {
     for (String name : PACKAGES) {
       assertThat(classes.containPackage(name)).as(name).isTrue();
     }
+  }
+
+  private static boolean bypassesThreads(JavaAccess<?> access) {
+    JavaClass owner = access.getTargetOwner();
+    String name = access.getName();
+    if (owner.isAssignableTo(Thread.class)) {
+      return name.equals(JavaConstructor.CONSTRUCTOR_NAME) || name.equals("setDaemon");
+    }
+    // Without a factory, an executor creates unnamed threads that keep the JVM from exiting.
+    boolean createsExecutor =
+        owner.isEquivalentTo(Executors.class)
+            ? name.startsWith("new")
+            : owner.isAssignableTo(ThreadPoolExecutor.class)
+                && name.equals(JavaConstructor.CONSTRUCTOR_NAME);
+    return createsExecutor
+        && access.getTarget() instanceof CodeUnitAccessTarget target
+        && target.getRawParameterTypes().stream()
+            .noneMatch(type -> type.isEquivalentTo(ThreadFactory.class));
   }
 }
