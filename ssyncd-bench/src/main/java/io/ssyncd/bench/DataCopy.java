@@ -18,9 +18,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * A gigabyte of btrfs goes from the leader to both other members over TLS, beside two pipes from
- * {@code btrfs send} to {@code btrfs receive}; and what sessions notice of either. Each copy has
- * new file systems and new daemons, and ends when the receivers have synced.
+ * Measures how long it takes to replicate a 1 GB btrfs dataset from the leader to both followers
+ * over TLS, and the effect on session latency. The baseline is two plain pipes from {@code btrfs
+ * send} to {@code btrfs receive}. Each copy uses new file systems and daemons, and ends when the
+ * receivers have synced to disk.
  */
 final class DataCopy {
   private static final String SET = "bench";
@@ -68,7 +69,8 @@ final class DataCopy {
   }
 
   private static Cluster cluster(Path round, List<DataHost> disks, Way way) {
-    // All logs and copies share one disk: a sync that stalls is to show as latency, not to elect.
+    // All Raft logs and dataset replicas share one disk. The long election timeout makes a stalled
+    // fsync show as latency instead of causing an election.
     ClusterSpec spec =
         SystemBench.three(round).tls().slowPounds().electionTimeout(Duration.ofSeconds(5));
     if (way == Way.UNLIMITED) {
@@ -101,7 +103,8 @@ final class DataCopy {
     CompletableFuture<Double> copied =
         aside(() -> copy(cluster.members(), leader, disks, way))
             .thenApply(unused -> LatencyRounds.seconds(start));
-    // A second at a time: quiet after the end would flatter the percentiles.
+    // Measure latency one second at a time, because samples taken after the copy has finished would
+    // improve the percentiles.
     Durations meanwhile = new Durations(new long[0]);
     for (int i = 0; !copied.isDone(); i++) {
       meanwhile = meanwhile.and(latency.run("copy" + i, RATE, 1).toAll());

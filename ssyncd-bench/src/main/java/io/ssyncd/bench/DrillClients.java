@@ -18,9 +18,11 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 
-/** Clients of all farms, and the backends that they reached last. */
+/**
+ * The HTTP clients of all farms in the Pound drill. Tracks the backend that each client reached
+ * last.
+ */
 final class DrillClients {
-  /** Clients of each service. */
   static final int EACH = 100;
 
   private static final int FIRST_HOST = 101;
@@ -30,9 +32,10 @@ final class DrillClients {
   private final Map<Client, String> reached = new LinkedHashMap<>();
 
   /**
-   * One client of one service.
+   * One client of one Pound service.
    *
-   * @param key what its requests carry, or for a service that goes by addresses its address
+   * @param key the session key in the client's requests, or the client's address if the service
+   *     tracks sessions by IP address
    */
   record Client(FarmChange change, Farm.Service service, String key) {
     private int port() {
@@ -51,10 +54,10 @@ final class DrillClients {
   }
 
   /**
-   * Who had a backend that is still there, and reached another.
+   * A client that reached a different backend although its previous backend still exists.
    *
-   * @param had the backend before
-   * @param reached the backend now
+   * @param had the previous backend
+   * @param reached the new backend
    */
   record Moved(Client client, String had, String reached) {}
 
@@ -70,7 +73,7 @@ final class DrillClients {
     }
   }
 
-  /** The addresses that clients come from. */
+  /** Returns the source IP addresses of the clients. */
   static List<String> addresses() {
     return IntStream.range(0, EACH).mapToObj(i -> key(SessionType.IP, i)).toList();
   }
@@ -80,17 +83,23 @@ final class DrillClients {
         type, "client" + number, BalancerNetwork.PREFIX + (FIRST_HOST + number));
   }
 
-  /** How many sessions a farm's listener has once all have been there. */
+  /**
+   * Returns the number of sessions that the farm's listener holds after every client has sent a
+   * request.
+   */
   static int sessions(FarmChange change) {
     return EACH * change.before().listeners().get(0).services().size();
   }
 
-  /** How many a farm has. */
+  /** Returns the number of clients of the farm. */
   long count(FarmChange change) {
     return reached.keySet().stream().filter(client -> client.change().equals(change)).count();
   }
 
-  /** How many of a farm's reached first what the change takes from them. */
+  /**
+   * Returns the number of the farm's clients that may change backends, because the configuration
+   * change does not preserve their first backend.
+   */
   long free(FarmChange change) {
     return first.entrySet().stream()
         .filter(one -> one.getKey().change().equals(change))
@@ -98,7 +107,10 @@ final class DrillClients {
         .count();
   }
 
-  /** The clients of these farms ask a balancer; returns those who should have stayed. */
+  /**
+   * Sends one request to the balancer for each client of the given farms. Returns the clients that
+   * wrongly changed backends.
+   */
   List<Moved> ask(String balancer, List<FarmChange> changes) throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE);
     try {

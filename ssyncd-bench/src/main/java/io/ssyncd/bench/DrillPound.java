@@ -15,7 +15,10 @@ import java.util.List;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
-/** The real Pound of one farm on one balancer, where /tmp is the balancer's own. */
+/**
+ * Runs the real Pound for one farm on one balancer. Each balancer has a private /tmp for Pound's
+ * sockets.
+ */
 final class DrillPound implements AutoCloseable {
   private static final Duration START = Duration.ofSeconds(30);
 
@@ -38,7 +41,7 @@ final class DrillPound implements AutoCloseable {
     return change;
   }
 
-  /** Writes the file that it reads when it starts. */
+  /** Writes the configuration file that Pound reads at its next start. */
   void configure(Farm what) throws IOException {
     Files.writeString(
         member.poundConfig(change.name()),
@@ -52,7 +55,7 @@ final class DrillPound implements AutoCloseable {
             "Control \"/tmp/" + change.name() + ".ctl\""));
   }
 
-  /** Starts it anew, with empty tables; {@link #awaitServing} says when clients may come. */
+  /** Restarts Pound without any sessions. Call {@link #awaitServing} before sending requests. */
   void restart() throws IOException {
     close();
     String config = member.poundConfig(change.name()).toString();
@@ -74,7 +77,7 @@ final class DrillPound implements AutoCloseable {
             .start();
   }
 
-  /** Until it takes connections of clients, some seconds after its start. */
+  /** Waits until Pound accepts client connections, which takes a few seconds after its start. */
   void awaitServing() {
     int port = change.before().listeners().get(0).port();
     InetSocketAddress listener = new InetSocketAddress(member.host().address(), port);
@@ -92,7 +95,9 @@ final class DrillPound implements AutoCloseable {
             });
   }
 
-  /** {@code kill -9} to its monitor, and then to its worker. */
+  /**
+   * Sends SIGKILL to Pound's monitor process and then to its worker, and waits for both to exit.
+   */
   @Override
   public void close() {
     if (process == null) {

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Who moved at which step, and how it is told. */
+/** Collects and prints which clients changed backends at each step of the Pound drill. */
 final class DrillTable {
   private static final int EXAMPLES = 3;
 
@@ -16,9 +16,9 @@ final class DrillTable {
   private final List<Step> steps = new ArrayList<>();
 
   /**
-   * A step after which clients asked again.
+   * The result of one drill step, after which the clients repeated their requests.
    *
-   * @param asked whose clients did
+   * @param asked the farms whose clients sent requests
    */
   private record Step(String name, List<FarmChange> asked, List<Moved> moved) {
     List<Moved> of(FarmChange change) {
@@ -35,12 +35,12 @@ final class DrillTable {
     this.clients = clients;
   }
 
-  /** Those who moved at a step. */
+  /** Records the clients that changed backends in a drill step. */
   void add(String step, List<FarmChange> asked, List<Moved> moved) {
     steps.add(new Step(step, asked, moved));
   }
 
-  /** Prints it; returns whether nobody moved. */
+  /** Prints the report. Returns true if no client wrongly changed backends. */
   boolean print(PrintStream out) {
     out.println(
         """

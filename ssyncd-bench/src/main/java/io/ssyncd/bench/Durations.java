@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import java.util.Arrays;
 import java.util.stream.LongStream;
 
-/** Measured times, in nanoseconds, as percentiles. */
+/** An immutable collection of measured durations, in nanoseconds, that provides percentiles. */
 final class Durations {
   private static final double NANOS_PER_MS = 1e6;
 
@@ -24,9 +24,9 @@ final class Durations {
   }
 
   /**
-   * The time that so many of a hundred did not exceed, in milliseconds.
+   * Returns the given percentile in milliseconds, or NaN if there are no samples.
    *
-   * @param percent above 0, at most 100
+   * @param percent above 0 and at most 100
    */
   double ms(double percent) {
     if (sorted.length == 0) {

@@ -16,7 +16,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** An etcd of three members with its defaults: every put is on the disks of two when it counts. */
+/**
+ * A three-member etcd cluster with default settings, for comparison with ssyncd. A put is
+ * acknowledged once it is on the disks of two members.
+ */
 final class EtcdMembers implements AutoCloseable {
   private static final int CLIENT_PORT = Host.PORT + 1;
   private static final int CONNECTIONS = 4;
@@ -27,7 +30,7 @@ final class EtcdMembers implements AutoCloseable {
   private final List<Host> hosts = Host.onLoopback(3);
   private final Host leader;
 
-  /** Starts them; returns when one leads. */
+  /** Starts the etcd members and waits until one is the leader. */
   EtcdMembers(Path directory) throws IOException, InterruptedException {
     Files.createDirectories(directory);
     List<String> peers = new ArrayList<>();
@@ -87,9 +90,9 @@ final class EtcdMembers implements AutoCloseable {
   }
 
   /**
-   * New keys a second, put at the leader.
+   * Puts new keys on the etcd leader and returns the rate in keys per second.
    *
-   * @param clients how many puts are under way at any time
+   * @param clients the number of concurrent requests
    */
   double put(Keys keys, int count, int clients) {
     long start = System.nanoTime();

@@ -13,8 +13,8 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Puts at an etcd, over one connection with many under way: as much of HTTP/2 and gRPC as that
- * takes, so that the client leaves the processors to etcd. Used by one thread.
+ * Sends concurrent put requests to etcd over one connection. It implements only the necessary parts
+ * of HTTP/2 and gRPC, so that it takes little CPU from etcd. Not thread-safe.
  */
 final class EtcdPuts implements AutoCloseable {
   private static final int DATA = 0;
@@ -28,10 +28,10 @@ final class EtcdPuts implements AutoCloseable {
   private static final int ACK = 1;
   private static final int END_HEADERS = 4;
 
-  /** What a connection may send, and receive, before a window update. */
+  /** The initial HTTP/2 flow control window of a connection, in bytes. */
   private static final int WINDOW = 65_535;
 
-  /** As long as what a record of ours holds beside its key. */
+  /** The value of every put. It is about as long as the value of an ssyncd session record. */
   private static final byte[] VALUE =
       "1/0/3 10.0.0.17 17666666".getBytes(StandardCharsets.US_ASCII);
 
@@ -52,18 +52,30 @@ final class EtcdPuts implements AutoCloseable {
     headers = headers(address.getHostString());
     pending.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
     frame(SETTINGS, 0, 0, new byte[0]);
-    // All answers of a run fit into it.
+    // Enlarge the receive window to its maximum, so that all responses of a run fit without further
+    // window updates.
     frame(WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(Integer.MAX_VALUE - WINDOW).array());
   }
 
-  /** HPACK without a table or Huffman codes: indexes of the static table, and text. */
+  /**
+   * Encodes the request headers in HPACK, using only static table indexes and literal strings
+   * without Huffman coding.
+   */
   private static byte[] headers(String authority) {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
-    to.writeBytes(new byte[] {(byte) 0x83, (byte) 0x86, 0x04}); // POST, http, :path
+    to.writeBytes(
+        new byte[] {
+          (byte) 0x83, (byte) 0x86, 0x04
+        }); // The HPACK static table indexes of ":method: POST", ":scheme: http" and the header
+            // name
+    // ":path".
     text(to, "/etcdserverpb.KV/Put");
-    to.write(0x01); // :authority
+    to.write(0x01); // 0x01 is the HPACK static table index of the header name ":authority".
     text(to, authority);
-    to.writeBytes(new byte[] {0x0f, 0x10}); // content-type
+    to.writeBytes(
+        new byte[] {
+          0x0f, 0x10
+        }); // 0x0f 0x10 encodes the HPACK static table index of the header name "content-type".
     text(to, "application/grpc");
     to.write(0x00);
     text(to, "te");
@@ -78,10 +90,10 @@ final class EtcdPuts implements AutoCloseable {
   }
 
   /**
-   * Puts every {@code step}th key from {@code first} on, below {@code end}; returns when all are
-   * answered.
+   * Puts the keys numbered from {@code first} to {@code end} (exclusive) in increments of {@code
+   * step}, and waits for all responses.
    *
-   * @throws IOException if one is refused
+   * @throws IOException if etcd rejects a put
    */
   void run(Keys keys, int first, int step, int end, int underWay) throws IOException {
     int next = first;
@@ -92,7 +104,7 @@ final class EtcdPuts implements AutoCloseable {
         next += step;
         open++;
       }
-      // What has come is answered in one go.
+      // Flush only after all received data has been read, so that outgoing frames are batched.
       if (in.available() == 0) {
         pending.writeTo(out);
         pending.reset();
@@ -122,7 +134,7 @@ final class EtcdPuts implements AutoCloseable {
     pending.writeBytes(payload);
   }
 
-  /** One frame; whether a put is done with it. */
+  /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
   private boolean read() throws IOException {
     int head = in.readInt();
     int flags = in.readUnsignedByte();
@@ -133,7 +145,7 @@ final class EtcdPuts implements AutoCloseable {
       case DATA -> answered.add(onStream);
       case HEADERS -> {
         if ((flags & END_STREAM) != 0) {
-          // An error has no message before its trailers.
+          // A gRPC error response has trailers without a preceding DATA frame.
           if (!answered.remove(onStream)) {
             throw new IOException("etcd refused a put");
           }
@@ -148,7 +160,7 @@ final class EtcdPuts implements AutoCloseable {
       }
       case RESET, GO_AWAY -> throw new IOException("etcd gave up a connection or a put");
       default -> {
-        // Nothing that concerns a put.
+        // Other frame types do not affect put requests.
       }
     }
     return false;

@@ -12,13 +12,14 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * From a new session in the leader's Pound to its being in the tables of all members, at a steady
- * rate.
+ * Measures, at a steady rate, the latency from a new session in the leader's Pound until all
+ * members have applied it.
  *
- * <p>The clock starts at the moment the session is due, before the stand-in is told over its
- * standard input, and stops when the last of three watch streams has delivered the session to this
- * process: both hand-overs, and any delay of this process, count against ssyncd. How late the
- * stand-in had been told is measured as well, so that a pause here is not taken for one there.
+ * <p>The clock starts at the session's scheduled time, before the command is written to the Pound
+ * simulator. It stops when the last of three watch streams has delivered the session to this
+ * process. The result therefore includes the overhead of this process. The delay until the
+ * simulator has the session is measured separately, so that a pause of this process is not mistaken
+ * for a pause of ssyncd.
  */
 final class EventLatency {
   private static final long SECOND = 1_000_000_000L;
@@ -27,11 +28,11 @@ final class EventLatency {
   private final Member leader;
 
   /**
-   * All since a session was due.
+   * Latencies measured from the scheduled creation time of each session.
    *
-   * @param told until the leader's Pound had it
-   * @param toMajority until the second member's stream told it
-   * @param toAll until the last one's did
+   * @param told until the leader's Pound had the session
+   * @param toMajority until the watch streams of a quorum had delivered the session
+   * @param toAll until the watch streams of all members had delivered the session
    */
   record Times(Durations told, Durations toMajority, Durations toAll) {}
 
@@ -40,12 +41,18 @@ final class EventLatency {
     this.leader = leader;
   }
 
-  /** Measures; {@code name} is that of this run's keys, which must be new. */
+  /**
+   * Creates sessions at the given rate and returns their latencies. {@code name} is the prefix of
+   * the session keys, and must differ for each run.
+   */
   Times run(String name, int perSecond, int seconds) throws IOException {
     return run(name, perSecond, seconds, () -> false);
   }
 
-  /** The same until something is over, and for so many seconds at the most. */
+  /**
+   * Creates sessions at the given rate until {@code over} returns true or {@code seconds} have
+   * passed, and returns their latencies.
+   */
   Times run(String name, int perSecond, int seconds, BooleanSupplier over) throws IOException {
     Keys keys = Keys.named(name);
     String prefix = keys.prefix();
@@ -76,7 +83,10 @@ final class EventLatency {
     return times(Arrays.copyOf(due, sent), told, arrivals);
   }
 
-  /** Says how many it has sent: one at least. */
+  /**
+   * Creates sessions in the leader's Pound at the given rate. Returns the number created, which is
+   * at least one.
+   */
   private int send(Keys keys, int perSecond, long[] due, long[] told, BooleanSupplier over) {
     long start = System.nanoTime() + SECOND / 10;
     for (int i = 0; i < due.length; i++) {

@@ -12,14 +12,17 @@ import java.util.List;
 import org.awaitility.Awaitility;
 
 /**
- * How long clients are without service when the balancer that serves them dies with all that is on
- * it, and whether they find their backends again.
+ * Measures how long clients are without service when the serving balancer crashes, and whether they
+ * reach their previous backends afterwards.
  */
 final class Failover {
-  /** So many answers say that clients are served. */
+  /** The number of successful responses after which the service counts as available. */
   private static final int SERVED = 150;
 
-  /** None waits for long, so that a silence is the service's and not a client's. */
+  /**
+   * The client timeout is short, so that a gap between responses measures the outage and not a
+   * waiting client.
+   */
   private static final Duration PATIENCE = Duration.ofMillis(250);
 
   private static final double NANOS_PER_MS = 1e6;
@@ -30,7 +33,7 @@ final class Failover {
     this.directory = directory;
   }
 
-  /** Whether all clients found their backends. */
+  /** Runs the benchmark for each number of sessions. Returns true if no client changed backends. */
   boolean run(int[] sizes, int rounds, ObjectNode out) throws IOException, InterruptedException {
     out.put("pound", ServingPound.real() ? "real" : "stand-in");
     long elsewhere = 0;
@@ -77,7 +80,10 @@ final class Failover {
         .until(() -> clients.since(since) >= SERVED);
   }
 
-  /** The longest time without an answer since the death; returns when it began. */
+  /**
+   * Records the longest gap between two responses that ends after the crash. Returns the time at
+   * which the gap began.
+   */
   private static Instant silence(
       List<FailoverClients.Answer> answers, Instant death, Rounds results) {
     Instant began = death;

@@ -21,8 +21,8 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Clients with sessions, one after the other: every 20 ms another one opens a connection of its own
- * and asks once.
+ * Simulates clients with existing sessions. Every 20 ms, a random client opens a new connection and
+ * sends one request.
  */
 final class FailoverClients implements AutoCloseable {
   private static final int EVERY_MS = 20;
@@ -38,19 +38,19 @@ final class FailoverClients implements AutoCloseable {
   private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor();
 
   /**
-   * What a client got.
+   * A successful HTTP response.
    *
-   * @param at when it had all of it
-   * @param own whether it came from the backend of the client's session
+   * @param at the time at which the response was complete
+   * @param own whether the response came from the backend of the client's session
    */
   record Answer(Instant at, boolean own) {}
 
   /**
-   * Begins to ask.
+   * Starts sending requests.
    *
-   * @param from where the clients are
-   * @param count of the clients that have a session
-   * @param patience how long each waits for a connection, and for an answer
+   * @param from the network namespace of the clients
+   * @param count the number of clients that have a session
+   * @param patience the connect and read timeout of each request
    */
   FailoverClients(
       NetworkNamespace from,
@@ -63,7 +63,8 @@ final class FailoverClients implements AutoCloseable {
     this.service = service;
     this.count = count;
     this.patienceMs = (int) patience.toMillis();
-    // A thread is in the namespace of the one that starts it.
+    // Start the scheduler from inside the clients' network namespace, because a thread inherits the
+    // namespace of its creator.
     ScheduledFuture<?> unused =
         from.call(() -> clock.scheduleAtFixedRate(this::next, 0, EVERY_MS, TimeUnit.MILLISECONDS));
   }
@@ -89,17 +90,17 @@ final class FailoverClients implements AutoCloseable {
     }
   }
 
-  /** How many were answered since. */
+  /** Returns the number of successful responses received after the given time. */
   long since(Instant time) {
     return answers.stream().filter(answer -> answer.at().isAfter(time)).count();
   }
 
-  /** When and how requests failed. */
+  /** Returns the time and the reason of each failed request. */
   List<String> failures() {
     return List.copyOf(failures);
   }
 
-  /** All answers so far, in the order in which they came. */
+  /** Returns all successful responses so far, in order of arrival. */
   List<Answer> answers() {
     List<Answer> sorted = new ArrayList<>(answers);
     sorted.sort(Comparator.comparing(Answer::at));

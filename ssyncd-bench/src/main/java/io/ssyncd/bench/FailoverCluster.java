@@ -33,9 +33,9 @@ import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 
 /**
- * Three balancers, each in a network namespace of its own with daemon, Pound and keepalived, where
- * the address follows the leader as the example under deploy/keepalived says; in a fourth namespace
- * the clients and the backends.
+ * Three balancers, each in its own network namespace with ssyncd, Pound and keepalived. The VIP
+ * follows the leader, as in the example in deploy/keepalived. A fourth namespace holds the clients
+ * and the backends.
  */
 final class FailoverCluster implements AutoCloseable {
   private static final int BALANCERS = 3;
@@ -53,7 +53,7 @@ final class FailoverCluster implements AutoCloseable {
   private final Map<Member, ServingPound> pounds = new LinkedHashMap<>();
   private final Map<Member, KeepalivedProcess> keepalived = new LinkedHashMap<>();
 
-  /** Nothing runs yet but the backends. */
+  /** Creates the network and starts the backends. {@link #start} starts the balancers. */
   FailoverCluster(Path directory, int sessions) throws IOException, InterruptedException {
     this.sessions = sessions;
     for (Farm.Backend backend : service().backends()) {
@@ -97,28 +97,31 @@ final class FailoverCluster implements AutoCloseable {
     return network.namespaces().get(BALANCERS);
   }
 
-  /** The cookie of a client. */
+  /** Returns the session cookie value of the client with this number. */
   static String key(int client) {
     return "client%07d".formatted(client);
   }
 
-  /** Where a client's session leads. */
+  /** Returns the backend to which the client's session is assigned. */
   static Farm.Backend backend(Farm.Service service, int client) {
     return service.backends().get(client % BACKENDS);
   }
 
-  /** What the daemons are from their next start on. */
+  /** Selects the release that all daemons run from their next start. */
   FailoverCluster of(Distribution release) {
     cluster.members().forEach(member -> member.install(release));
     return this;
   }
 
-  /** Those that do not serve. */
+  /** Returns the balancers that are not serving clients. */
   List<Member> standbys() {
     return cluster.members().stream().filter(member -> !serves(member)).toList();
   }
 
-  /** Ends a daemon beside its Pound and starts it of another release, as an operator does. */
+  /**
+   * Restarts a member's daemon with another release while its Pound keeps running. Waits until the
+   * member is healthy and some balancer serves clients.
+   */
   void exchange(Member member, Distribution release) {
     System.err.println("bench: " + member.name() + " gets " + release.home());
     int unused = member.stop();
@@ -131,7 +134,10 @@ final class FailoverCluster implements AutoCloseable {
                 && cluster.members().stream().anyMatch(each -> serves(each)));
   }
 
-  /** Starts all; returns the one that serves when the others could take over. */
+  /**
+   * Starts all balancers and waits until both standbys are ready for a failover. Returns the
+   * serving balancer.
+   */
   Member start() throws IOException, InterruptedException {
     for (Member member : cluster.members()) {
       pounds.put(member, new ServingPound(network.of(member), member, farm));
@@ -159,7 +165,10 @@ final class FailoverCluster implements AutoCloseable {
                 .findFirst());
   }
 
-  /** Every Pound gets all sessions: the daemons find them there. */
+  /**
+   * Writes all sessions directly into every Pound, from which the daemons ingest them after their
+   * start.
+   */
   private void fill() throws IOException, InterruptedException {
     long now = System.currentTimeMillis() / 1000;
     List<SyncFrame> frames =
@@ -201,8 +210,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Whether its table holds all sessions, and its Pound was found to hold what the table does, if
-   * its release keeps that current.
+   * Returns whether the standby has replicated all sessions and, if its release supports standby
+   * sync, has written them to its Pound and verified them.
    */
   private boolean isCurrent(Member standby) {
     return standby
@@ -224,13 +233,16 @@ final class FailoverCluster implements AutoCloseable {
         .orElse(MissingNode.getInstance());
   }
 
-  /** Clients that ask the virtual address from now on. */
+  /** Starts clients that send continuous requests to the VIP. */
   FailoverClients clients(Duration patience) throws IOException, InterruptedException {
     InetSocketAddress vip = new InetSocketAddress(KeepalivedExample.VIP, HTTP);
     return new FailoverClients(outside(), vip, service(), sessions, patience);
   }
 
-  /** Its link is cut, and its daemon, Pound and keepalived are killed. */
+  /**
+   * Simulates a host crash: cuts the member's network link and kills its keepalived, daemon and
+   * Pound.
+   */
   void die(Member member) throws IOException, InterruptedException {
     network.isolate(member);
     Objects.requireNonNull(keepalived.get(member)).kill();
@@ -238,7 +250,10 @@ final class FailoverCluster implements AutoCloseable {
     Objects.requireNonNull(pounds.get(member)).close();
   }
 
-  /** The change of leader after a death, as the next one's {@code status} tells it. */
+  /**
+   * Waits until a new leader serves clients. Returns the latest entry of {@code failovers} in that
+   * leader's status.
+   */
   JsonNode awaitNext() {
     return cluster.await(
         "another balancer that serves",

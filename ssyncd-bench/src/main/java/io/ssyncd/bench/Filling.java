@@ -14,14 +14,20 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 
-/** What sessions notice while a set of files goes to all members for the first time. */
+/**
+ * Measures session replication latency while a file set is replicated to all members for the first
+ * time.
+ */
 final class Filling {
   private static final String SET = "bench";
   private static final int FILES = 10_000;
   private static final int FILE_BYTES = 10_000;
   private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
 
-  /** Of warming up, and without files: about as long as with them, for a p99 depends on that. */
+  /**
+   * The duration of the warm-up and of the baseline run without file replication. It is about as
+   * long as the run with file replication, because a p99 depends on the run's length.
+   */
   private static final int SECONDS = 20;
 
   private static final Duration MOST = Duration.ofMinutes(5);
@@ -71,7 +77,9 @@ final class Filling {
     SystemBench.delete(round);
   }
 
-  /** It waits until the version is proven, or refused. */
+  /**
+   * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
+   */
   private static Command.Result write(Member by) {
     String tool = Distribution.built().ssyncdctl().toString();
     String socket = by.control().toString();

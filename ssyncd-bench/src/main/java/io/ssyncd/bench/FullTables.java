@@ -11,9 +11,12 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Real tables of this kernel, in a network namespace of their own, each as full as it gets. */
+/**
+ * Real xt_recent tables in a private network namespace, which benchmarks can fill to the kernel's
+ * default capacity.
+ */
 final class FullTables implements AutoCloseable {
-  /** The rows of each. */
+  /** The number of entries in a full xt_recent table, which is the kernel's default limit. */
   static final int ROWS = 100;
 
   private final NetworkNamespace namespace;
@@ -24,7 +27,7 @@ final class FullTables implements AutoCloseable {
     this.names = names;
   }
 
-  /** So many empty tables. */
+  /** Creates the given number of empty xt_recent tables. */
   static FullTables make(int count) throws IOException, InterruptedException {
     NetworkNamespace namespace = NetworkNamespace.create();
     List<String> names = IntStream.range(0, count).mapToObj("T%03d"::formatted).toList();
@@ -34,7 +37,7 @@ final class FullTables implements AutoCloseable {
     return new FullTables(namespace, names);
   }
 
-  /** The folder that the kernel shows them in. */
+  /** Returns the /proc directory that contains the xt_recent tables. */
   Path directory() {
     return namespace.recentTables();
   }
@@ -43,14 +46,14 @@ final class FullTables implements AutoCloseable {
     return names;
   }
 
-  /** Takes all rows out. */
+  /** Deletes all entries from all tables. */
   void empty() throws IOException {
     for (String name : names) {
       Files.writeString(directory().resolve(name), "/\n", StandardOpenOption.WRITE);
     }
   }
 
-  /** Gives every row of every table so many stamps. */
+  /** Fills every table with entries, and adds the given number of timestamps to each entry. */
   void fill(int stamps) throws IOException {
     for (String name : names) {
       try (FileChannel table =

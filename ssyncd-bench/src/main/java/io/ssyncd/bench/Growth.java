@@ -14,16 +14,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /**
- * What more sessions cost: one cluster that is filled up to each size in turn. Its Pounds take what
- * is written to them at once, which real ones do not: the times are those of ssyncd alone.
+ * Measures how resource use and recovery times grow with the number of sessions, by filling one
+ * cluster to each size in turn. The simulated Pounds accept writes instantly, unlike real ones, so
+ * the times cover only ssyncd.
  */
 final class Growth {
-  /** Of what is added, so many sessions are timed. */
+  /** At most this many of the sessions added for each size are timed. */
   private static final int TIMED = 50_000;
 
   private static final double MB = 1 << 20;
 
-  /** An address of no client. */
+  /** An address that no client has, so that purging it deletes no record. */
   private static final String NOBODY = "192.0.2.1";
 
   private static final Duration PATIENCE = Duration.ofMinutes(5);
@@ -74,7 +75,8 @@ final class Growth {
     follower.wipe();
     put(out, "freshMemberS", start(cluster, follower));
     put(out, "followerLiveMb", mb(LiveHeap.bytes(follower)));
-    // The collection may cost it the leadership.
+    // Measure the leader's heap last, because the full garbage collection may make it lose
+    // leadership.
     put(out, "leaderLiveMb", mb(LiveHeap.bytes(leader)));
     cluster.awaitEqual();
     cluster.awaitThat("a standby is current", () -> isStandbyCurrent(cluster));
@@ -99,7 +101,7 @@ final class Growth {
     put(out, "processorUsASession", (processorNanos(cluster) - before) / 1e3 / timed);
   }
 
-  /** Of all members together. */
+  /** Returns the CPU time used by all daemons together. */
   private static long processorNanos(Cluster cluster) {
     return cluster.members().stream()
         .mapToLong(member -> RateRounds.processorNanos(member.daemon().pid()))
@@ -107,8 +109,8 @@ final class Growth {
   }
 
   /**
-   * At the end of a purge every member writes a snapshot; meanwhile sessions come in at a steady
-   * rate.
+   * Times a Raft snapshot on all members while sessions arrive at a steady rate. A purge triggers
+   * the snapshot.
    */
   private static void snapshot(Cluster cluster, Member leader, int size, ObjectNode out)
       throws IOException {
@@ -145,8 +147,8 @@ final class Growth {
   }
 
   /**
-   * Whether a follower's Pound holds what its table holds. The Pound of the one that was killed may
-   * have gone deaf by that.
+   * Returns whether at least one follower's Pound holds all replicated sessions. The other follower
+   * was killed earlier, which may have stopped its Pound from sending session events.
    */
   private static boolean isStandbyCurrent(Cluster cluster) {
     return cluster.followers().stream()

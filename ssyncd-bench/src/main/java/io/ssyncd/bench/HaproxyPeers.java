@@ -21,23 +21,29 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Three HAProxy processes that hand each other the entries of one stick-table: in memory, without a
- * quorum.
+ * Three HAProxy peers that replicate one stick table, in memory and without a quorum, for
+ * comparison with ssyncd.
  *
- * <p>Entries are made by HTTP requests, which HAProxy answers itself: {@code http-request
- * track-sc}, one to three keys a request. That is faster than {@code set table} on its runtime
- * socket.
+ * <p>HTTP requests create the entries through {@code http-request track-sc}, with one to three keys
+ * per request, and HAProxy responds without a backend. That is faster than {@code set table} on the
+ * runtime socket.
  */
 final class HaproxyPeers implements AutoCloseable {
-  /** As many as a request can track with the default limits. */
+  /** The number of stick counters that HAProxy can track per request by default. */
   static final int MOST_KEYS = 3;
 
   private static final int CONNECTIONS = 4;
 
-  /** Requests that are sent before their answers are read; they fit into its buffer of 16 KB. */
+  /**
+   * The number of requests that are sent before their responses are read. They fit into HAProxy's
+   * 16 KB buffer.
+   */
   private static final int PIPELINED = 50;
 
-  /** Ten seconds. */
+  /**
+   * The number of connection attempts while HAProxy starts. At 20 ms intervals, they take ten
+   * seconds.
+   */
   private static final int START_TRIES = 500;
 
   private static final byte[] ANSWER = "HTTP/1.1 200".getBytes(StandardCharsets.US_ASCII);
@@ -46,7 +52,7 @@ final class HaproxyPeers implements AutoCloseable {
   private final Path directory;
   private final List<MeasuredProcess> processes = new ArrayList<>();
 
-  /** Starts them; returns when all are connected. */
+  /** Starts the HAProxy processes and waits until the peers are connected. */
   HaproxyPeers(Path directory) throws IOException, InterruptedException {
     this.directory = Files.createDirectories(directory);
     List<Host> hosts = Host.onLoopback(3);
@@ -90,13 +96,19 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  /** The first entry arrives everywhere when they have found each other. */
+  /**
+   * Waits until the peers are connected, by creating one entry and waiting for it to reach all of
+   * them.
+   */
   private void awaitPeers() throws IOException, InterruptedException {
     send(Keys.named("first"), 1, 1, 0, 1);
     awaitUsed(1);
   }
 
-  /** New entries a second, from the first request until all three tables hold all. */
+  /**
+   * Creates stick table entries and returns the rate per second, measured from the first request
+   * until all three peers hold all entries.
+   */
   double fill(Keys keys, int entries, int keysEach) throws IOException, InterruptedException {
     long before = used(0);
     long start = System.nanoTime();
@@ -124,7 +136,10 @@ final class HaproxyPeers implements AutoCloseable {
     return entries * 1e9 / (System.nanoTime() - start);
   }
 
-  /** The part of one of so many connections. */
+  /**
+   * Sends one connection's share of the requests. {@code sender} is the index of this connection
+   * among {@code of} connections.
+   */
   private void send(Keys keys, int entries, int keysEach, int sender, int of)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
@@ -150,7 +165,10 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  /** They have no body, and their status line begins with what no other line has. */
+  /**
+   * Reads the given number of HTTP responses. The responses have no body, so counting status lines
+   * is sufficient.
+   */
   private static void awaitAnswers(InputStream from, int count) throws IOException {
     byte[] chunk = new byte[16 * 1024];
     int matched = 0;
@@ -191,7 +209,10 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  /** A socket is there before HAProxy listens at it. */
+  /**
+   * Connects to a Unix socket of HAProxy. Retries, because the socket file exists before HAProxy
+   * listens on it.
+   */
   private static SocketChannel connect(Path socket) throws IOException, InterruptedException {
     for (int tries = 1; ; tries++) {
       SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);

@@ -1,16 +1,19 @@
 package io.ssyncd.bench;
 
 /**
- * Session keys as long as most session cookies, the same for every product: a prefix and a number,
- * which the stand-in for Pound appends as well.
+ * Generates session keys of a typical cookie length, identical for every benchmarked product. A key
+ * is a prefix followed by a number, which is also the format of the Pound simulator.
  *
- * @param prefix all but the number
+ * @param prefix the part of the key before the number
  */
 record Keys(String prefix) {
-  /** How long those with numbers of six digits are, which most are. */
+  /** The length of a key with a six-digit number. Most keys in a benchmark have that length. */
   static final int LENGTH = 32;
 
-  /** Keys that no other name gives. */
+  /**
+   * Returns a generator whose keys start with the given name, so that different names yield
+   * different keys.
+   */
   static Keys named(String name) {
     return new Keys(name + "-".repeat(LENGTH - 6 - name.length()));
   }

@@ -202,7 +202,7 @@ final class LargeDataset {
     }
   }
 
-  /** Covers the name, size and CRC of every file. */
+  /** Returns a checksum over the name, size and CRC of every file in the directory. */
   private String checksum(Member member, String directory) {
     return sh(
         disk(member), "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");

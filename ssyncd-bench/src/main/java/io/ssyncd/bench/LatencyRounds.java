@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import java.util.function.Function;
 
 /**
- * The life of a cluster, several times: its start, its first seconds, its everyday, and a member
- * that is killed and comes back.
+ * Measures, in several rounds, a cluster's startup time, its replication latency just after startup
+ * and in steady state, and the catch-up time of a killed follower.
  */
 final class LatencyRounds {
   private static final int RATE = 1_000;

@@ -5,14 +5,14 @@ import io.ssyncd.testkit.Member;
 import java.nio.file.Path;
 import java.util.List;
 
-/** What a daemon's objects take after a full collection. */
+/** Measures a daemon's heap usage after a full garbage collection. */
 final class LiveHeap {
   private LiveHeap() {}
 
   static long bytes(Member member) {
     String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
     String pid = Long.toString(member.daemon().pid());
-    // The histogram counts what a full collection left; its last line is "Total OBJECTS BYTES".
+    // The class histogram forces a full garbage collection. Its last line is "Total OBJECTS BYTES".
     String last =
         Command.run(List.of(jcmd, pid, "GC.class_histogram"))
             .ok()

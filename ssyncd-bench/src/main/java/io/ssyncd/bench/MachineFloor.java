@@ -12,17 +12,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** What no log that syncs and no cluster can be faster than on this machine. */
+/**
+ * Measures this machine's fdatasync and loopback round-trip times, which are lower bounds for the
+ * commit latency of any durable replicated log.
+ */
 final class MachineFloor {
   private static final int SYNCS = 300;
   private static final int ROUND_TRIPS = 3_000;
 
-  /** An entry of a log at a low rate. */
+  /** The size of each write, which is typical of a Raft log entry under low load. */
   private static final int BYTES = 128;
 
   private MachineFloor() {}
 
-  /** Writes to the end of a file that has its size already, each followed by an fdatasync. */
+  /** Times sequential writes into a preallocated file, each followed by an fdatasync. */
   static Durations syncs(Path directory) throws IOException {
     Path file = directory.resolve("synced");
     long[] nanos = new long[SYNCS];
@@ -41,7 +44,7 @@ final class MachineFloor {
     return new Durations(nanos);
   }
 
-  /** A byte to another thread and back, over TCP. */
+  /** Times round trips of one byte to another thread over loopback TCP. */
   static Durations roundTrips() throws IOException {
     long[] nanos = new long[ROUND_TRIPS];
     try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
@@ -74,7 +77,7 @@ final class MachineFloor {
         socket.getOutputStream().write(read);
       }
     } catch (IOException closed) {
-      // The client sees it too, and says so.
+      // The client thread also sees the closed connection and reports the error.
       return;
     }
   }

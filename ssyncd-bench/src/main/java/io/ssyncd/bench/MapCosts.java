@@ -14,10 +14,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * What a long nftables map takes of two balancers: processor time to collect and replicate its
- * elements, to write them into the next balancer's kernel and read them back, and to look at them
- * when nothing happens. Beside it the same of the {@code nft} tool alone, which replicates nothing.
- * Needs root.
+ * Measures the CPU time that two balancers spend on a large nftables map: to ingest and replicate
+ * its elements, to write them to the standby's kernel and verify them, and to poll the unchanged
+ * map. For comparison, it also measures writing and listing the map with the {@code nft} tool.
+ * Requires root.
  */
 final class MapCosts {
   private static final int ELEMENTS = 100_000;
@@ -95,7 +95,7 @@ final class MapCosts {
         .put("followerPercentOfACore", 100 * since(before[1], follower) / SECONDS);
   }
 
-  /** Processor time of a command, in seconds. */
+  /** Runs a shell command and returns its user and system CPU time, in seconds. */
   private static double tool(NetworkNamespace where, String command)
       throws IOException, InterruptedException {
     String times = where.run("bash", "-c", "TIMEFORMAT='%U %S'; { time " + command + "; } 2>&1");

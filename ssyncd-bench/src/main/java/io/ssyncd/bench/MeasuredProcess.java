@@ -6,7 +6,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A process of another product beside which ours is measured; ends with this one. */
+/**
+ * A process of a product that ssyncd is compared with, such as HAProxy or etcd. The process is
+ * killed when this JVM exits.
+ */
 final class MeasuredProcess implements AutoCloseable {
   private static final int END_SECONDS = 10;
 
@@ -14,7 +17,7 @@ final class MeasuredProcess implements AutoCloseable {
   private final Path log;
   private final Thread onShutdown;
 
-  /** Starts it; what it says goes to the file. */
+  /** Starts the process and appends its output to the log file. */
   MeasuredProcess(List<String> command, Path log) throws IOException {
     this.log = log;
     process =
@@ -26,7 +29,7 @@ final class MeasuredProcess implements AutoCloseable {
     Runtime.getRuntime().addShutdownHook(onShutdown);
   }
 
-  /** Throws with the end of its log if it died. */
+  /** Throws an exception with the last lines of the process's log if the process has exited. */
   void check() throws IOException {
     if (!process.isAlive()) {
       List<String> lines = Files.readAllLines(log);

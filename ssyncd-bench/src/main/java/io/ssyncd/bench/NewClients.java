@@ -19,8 +19,9 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 
 /**
- * From a new client's first packet, over a cable between two namespaces, to its entry at the
- * source's intake: with an interval of a second, by polling alone, and with the conntrack tool.
+ * Measures the time from a new client's first packet, sent between two network namespaces, until
+ * its xt_recent entry is ingested. The poll interval is one second. The benchmark runs once with
+ * conntrack events and once with polling alone.
  */
 final class NewClients {
   private static final int CLIENTS = 60;
@@ -50,7 +51,8 @@ final class NewClients {
                           conntrack ? Conntrack.by(network.conntrack(directory)) : Conntrack.OFF)));
       source.start(intake);
       try {
-        // Neighbours are found, the tool listens, the clock is measured.
+        // Allow time for ARP resolution, for conntrack to start listening, and for calibration of
+        // the kernel clock.
         TimeUnit.SECONDS.sleep(3);
         long unused = seenAfter(network, intake, CLIENTS + 1);
         SplittableRandom random = new SplittableRandom(1);
@@ -60,7 +62,8 @@ final class NewClients {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
           nanos[i] = seenAfter(network, intake, i + 1);
-          // What is no part of ssyncd: until the packet was there. To a tick of the kernel.
+          // Subtract the packet's transit time, which ssyncd does not influence. It is accurate to
+          // one kernel tick.
           long there = rowMs(intake, i + 1) - wall;
           after[i] = Math.max(0, nanos[i] - TimeUnit.MILLISECONDS.toNanos(Math.max(0, there)));
         }
@@ -76,7 +79,10 @@ final class NewClients {
     out.put("p50", of.ms(50)).put("p99", of.ms(99)).put("most", of.ms(100));
   }
 
-  /** When the kernel saw a client, in wall-clock milliseconds. */
+  /**
+   * Returns the last-seen time of the client's xt_recent entry, in milliseconds since the Unix
+   * epoch.
+   */
   private static long rowMs(TableIntake intake, int client) throws IOException {
     SessionRecord held = intake.table().get(key(client));
     return held instanceof RecentEntry entry ? entry.lastSeenMs() : 0;

@@ -23,8 +23,8 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * The parser of xt_recent's text, a new one for each table as in the daemon: rows of a full stock
- * table a second, in the pieces of up to 4 KB that the kernel hands out.
+ * Measures how many xt_recent rows per second the parser reads from a full table of default size.
+ * As in the daemon, each table gets a new parser, and the text arrives in chunks of up to 4 KB.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.Throughput)
@@ -33,26 +33,26 @@ import org.openjdk.jmh.annotations.Warmup;
 @Measurement(iterations = 5, time = 1)
 @Fork(1)
 public class ParserBenchmark {
-  /** What a table holds where nobody says otherwise. */
+  /** The kernel's default capacity of an xt_recent table. */
   static final int ROWS = 100;
 
   private static final int PIECE = 4096;
 
-  /** 6 days after boot at 250 Hz. */
+  /** The kernel's tick counter six days after boot, at 250 Hz. */
   private static final long JIFFIES = 4_424_667_296L;
 
-  /** Stamps of each row. */
+  /** The number of packet timestamps in each row. */
   @Param({"1", "8", "20"})
   public int stamps;
 
-  /** Of what kind the addresses are. */
+  /** The address family of the rows. */
   @Param({"ipv4", "ipv6"})
   public String family = "ipv4";
 
   private final List<byte[]> pieces = new ArrayList<>();
   private final Sum sum = new Sum();
 
-  /** Prints a table as the kernel does. */
+  /** Generates the text of an xt_recent table in the kernel's format. */
   @Setup
   public void print() {
     StringBuilder piece = new StringBuilder();
@@ -81,7 +81,7 @@ public class ParserBenchmark {
     return row.append('\n').toString();
   }
 
-  /** A whole table. */
+  /** Parses one complete table. */
   @Benchmark
   @OperationsPerInvocation(ROWS)
   public long parse() {

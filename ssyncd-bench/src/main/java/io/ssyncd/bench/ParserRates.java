@@ -12,7 +12,9 @@ import org.openjdk.jmh.runner.options.OptionsBuilder;
 import org.openjdk.jmh.runner.options.TimeValue;
 import org.openjdk.jmh.runner.options.VerboseMode;
 
-/** Runs {@link ParserBenchmark} by JMH, and tells its figures as the others are told. */
+/**
+ * Runs {@link ParserBenchmark} with JMH, and adds its results to the JSON report of the benchmarks.
+ */
 final class ParserRates {
   private static final String BYTES_PER_OPERATION = "gc.alloc.rate.norm";
 

@@ -16,11 +16,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What looking at kernel tables takes of a core: the processor time of a daemon that collects from
- * 100 full tables in which nothing happens, against the same daemon without tables. The kernel's
- * part of it, which prints the tables, counts as well. In its first minute a daemon also compiles
- * itself; that is told apart. How often the tables were read is told too: dear ones are read more
- * seldom than the interval says.
+ * Measures the CPU cost of polling xt_recent. It compares a daemon that polls 100 full, idle tables
+ * with a daemon without tables, and includes the kernel's time for formatting the tables. The first
+ * minute is reported separately because of JIT compilation. The actual poll rate is also reported,
+ * because expensive tables are polled less often than configured.
  */
 final class PollShare {
   private static final int TABLES = 100;
@@ -33,7 +32,7 @@ final class PollShare {
   private final Path directory;
   private double looksPerSecond;
 
-  /** Shares of a core: in the first minute, and after it. */
+  /** CPU usage as a fraction of one core, during the first minute and in steady state. */
   private record Shares(double first, double steady) {}
 
   private PollShare(Path directory) {
@@ -81,7 +80,7 @@ final class PollShare {
     }
   }
 
-  /** How often the daemon has read a table so far. */
+  /** Returns the number of xt_recent table reads so far, from the daemon's metrics endpoint. */
   private static double looks() throws IOException, InterruptedException {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://" + METRICS + "/metrics")).build();

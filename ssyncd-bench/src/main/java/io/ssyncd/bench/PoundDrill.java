@@ -25,15 +25,16 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
- * Shows on real Pounds that clients keep their backends: two balancers, each in namespaces of its
- * own, and a witness serve a farm for each {@link FarmChange}; its pound.cfg is changed, then the
- * leader dies, comes back, and is made the leader again. After each step all clients ask the leader
- * once more. To be run in a network namespace of its own, by {@code scripts/pound-drill}.
+ * Checks with real Pound processes that clients keep their backends across configuration changes
+ * and failovers. The cluster has two balancers, each in its own namespaces, and a witness, with one
+ * farm for each {@link FarmChange}. The drill changes pound.cfg, kills the leader, restarts it and
+ * makes it the leader again. After each step, the clients repeat their requests. {@code
+ * scripts/pound-drill} runs this class in a private network namespace.
  */
 public final class PoundDrill {
   private static final String WITNESS = "witness";
 
-  /** What keepalived reads of a leader whose Pounds hold all sessions. */
+  /** The value in keepalived's track file on a leader whose Pounds hold all sessions. */
   private static final int READY = 100;
 
   private static final int FIRST_PORT = 81;
@@ -56,7 +57,10 @@ public final class PoundDrill {
     }
   }
 
-  /** The path of a Pound, and the cases to run; all without any. */
+  /**
+   * Runs the drill. The arguments are the path of the Pound binary and, optionally, the names of
+   * the cases to run. The default is all cases.
+   */
   public static void main(String[] args) throws IOException, InterruptedException {
     List<FarmChange> all = FarmChange.all("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);
     List<String> names = List.of(args).subList(Math.min(1, args.length), args.length);
@@ -68,7 +72,7 @@ public final class PoundDrill {
       all.forEach(change -> System.err.println("  " + change.name()));
       System.exit(USAGE);
     }
-    // Not below /tmp, of which each balancer has its own.
+    // Avoid /tmp, because each balancer mounts a private /tmp that would hide the directory.
     Path directory = Files.createTempDirectory(Path.of("/var/tmp"), "ssyncd-drill");
     boolean stayed;
     try {
@@ -139,7 +143,8 @@ public final class PoundDrill {
 
     say("the files are changed, and some Pounds restarted");
     change(first);
-    // One whose Pound was restarted may have handed on to another.
+    // Look up the leader again, because a leader whose Pound was restarted may have transferred
+    // leadership.
     Member second = serving();
     ask("restart", second, changes.stream().filter(c -> c.restarted().leader()).toList());
 
@@ -157,7 +162,10 @@ public final class PoundDrill {
     ask("return", second, changes);
   }
 
-  /** The balancer that would have the address: it leads, and all of its Pounds were written. */
+  /**
+   * Waits for the balancer that would hold the VIP: a leader that has written all sessions to its
+   * Pounds.
+   */
   private Member serving() {
     return cluster.await(
         "a leader that is ready to serve",
@@ -208,7 +216,10 @@ public final class PoundDrill {
     awaitKnown();
   }
 
-  /** Until all members know the sessions of the listeners' clients, or do not get to know them. */
+  /**
+   * Waits until all running balancers have replicated the clients' sessions. On timeout, prints a
+   * message and continues.
+   */
   private void awaitKnown() {
     try {
       Awaitility.await()
@@ -220,7 +231,10 @@ public final class PoundDrill {
     }
   }
 
-  /** Farms of which a member knows fewer sessions than their listener has clients. */
+  /**
+   * Returns the farms for which a running balancer has replicated fewer sessions than the farm's
+   * listener has clients.
+   */
   private Set<String> missing() {
     Set<String> missing = new LinkedHashSet<>();
     for (Member member : balancers()) {

@@ -10,17 +10,23 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * How many new sessions a second three members take, beside HAProxy's peers and etcd on the same
- * machine with the same keys, each alone, in turn. Each is started anew for every round, and warmed
- * up with as much as is measured.
+ * Measures how many new sessions per second three members replicate, and compares the rate with
+ * HAProxy peers and etcd. The products run one after another on the same machine, with the same
+ * keys. Each product is restarted and warmed up in every round.
  */
 final class RateRounds {
   private static final int SESSIONS = 300_000;
 
-  /** Less for etcd, which takes longer for each. */
+  /**
+   * The number of keys put into etcd. It is lower than the number of sessions, because etcd is
+   * slower.
+   */
   private static final int PUTS = 60_000;
 
-  /** The second is the count from which on more gained etcd nothing. */
+  /**
+   * The numbers of concurrent etcd requests to measure. More than 1,024 did not increase etcd's
+   * throughput.
+   */
   private static final int[] ETCD_CLIENTS = {64, 1024};
 
   private static final long OWN = ProcessHandle.current().pid();
@@ -33,10 +39,11 @@ final class RateRounds {
   private final boolean besideEtcd = isInstalled("etcd");
 
   /**
-   * Measures nothing yet.
+   * Creates the benchmark without running it.
    *
-   * @param replicating a cluster whose standbys write their Pounds on promotion only
-   * @param writing one whose standbys keep Pounds current that are as slow as real ones
+   * @param replicating creates a cluster whose standbys write to Pound only on promotion
+   * @param writing creates a cluster whose standbys write continuously to simulated Pounds that are
+   *     as slow as real ones
    */
   RateRounds(Function<Path, Cluster> replicating, Function<Path, Cluster> writing, Path directory) {
     this.replicating = replicating;
@@ -97,7 +104,8 @@ final class RateRounds {
       double unused = fill(cluster, leader, "warm", SESSIONS);
       long pound = leader.pound(SystemBench.FARM).process().pid();
       rate("sessions", pound, () -> fill(cluster, leader, "client", SESSIONS));
-      // Last, as a collection of the whole heap may cost a leader its office.
+      // Measure the heap last, because a full garbage collection may make the leader lose
+      // leadership.
       double held = 2 * SESSIONS;
       rounds.add("followerBytesASession", (LiveHeap.bytes(follower) - emptyFollower) / held);
       rounds.add("leaderBytesASession", (LiveHeap.bytes(leader) - emptyLeader) / held);
@@ -112,7 +120,10 @@ final class RateRounds {
     }
   }
 
-  /** New sessions a second, from the first request until all three tables hold all. */
+  /**
+   * Creates sessions and returns the rate per second, measured from the first request until all
+   * three members have applied all sessions.
+   */
   static double fill(Cluster cluster, Member leader, String name, int sessions) {
     int then = sessions + held(cluster);
     long start = System.nanoTime();
@@ -121,7 +132,7 @@ final class RateRounds {
     return sessions * 1e9 / (System.nanoTime() - start);
   }
 
-  /** How many sessions all members hold. */
+  /** Waits until the members have the same replicated state, and returns its number of sessions. */
   static int held(Cluster cluster) {
     return cluster.awaitEqual().path("sessions").path("http").path(SystemBench.FARM).asInt();
   }
@@ -145,7 +156,10 @@ final class RateRounds {
     }
   }
 
-  /** So much of a second, and what its generator takes of a processor meanwhile. */
+  /**
+   * Runs the measurement, and records its rate and the number of CPU cores that the load generator
+   * used.
+   */
   private void rate(String name, long generator, Measured measured)
       throws IOException, InterruptedException {
     long before = processorNanos(generator);

@@ -27,18 +27,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Entries written a second by the sink, as a promotion writes them: look, plan, write, read back.
- * What is written is one stamp an entry, newer than the row that is there.
+ * Measures how many xt_recent entries per second are written to the kernel during a promotion,
+ * including the initial scan, planning and verification. Each entry gets one timestamp that is
+ * newer than the existing ones.
  */
 public final class RecentSinkRates {
   private static final int TABLES = 100;
 
-  /** Until the JVM has compiled what is measured. */
+  /** The number of unmeasured rounds that let the JIT compiler finish. */
   private static final int WARM_UP = 20;
 
   private static final int ROUNDS = 20;
 
-  /** Full rings: the kernel's of 20 stamps has 32 places. */
+  /**
+   * The size of the kernel's timestamp ring buffer for each entry. The default of 20 timestamps is
+   * rounded up to 32 slots.
+   */
   private static final int RING = 32;
 
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
@@ -56,7 +60,7 @@ public final class RecentSinkRates {
     this.rows = rows;
   }
 
-  /** Into 100 tables of this kernel, in a namespace. */
+  /** Measures writes to 100 real xt_recent tables in a private network namespace. */
   static void run(ObjectNode out) throws IOException, InterruptedException {
     try (FullTables tables = FullTables.make(TABLES)) {
       RecentSinkRates rates =
@@ -89,10 +93,10 @@ public final class RecentSinkRates {
   }
 
   /**
-   * Into one table that is there, of whatever size its kernel allows, by whatever command that
-   * understands; prints JSON.
+   * Measures writes to one existing xt_recent table of any size, and prints the results as JSON.
    *
-   * @param args the folder of the tables, the table's name, how many entries, how many rounds
+   * @param args the directory of the tables, the table's name, the number of entries and the number
+   *     of rounds
    */
   public static void main(String[] args) throws IOException, InterruptedException {
     ObjectMapper json = new ObjectMapper();
@@ -115,9 +119,13 @@ public final class RecentSinkRates {
     rates.endpoint.close();
   }
 
-  /** Every entry seen now, and written; how many a second. */
+  /**
+   * Writes every entry to the kernel with the current time as its timestamp, and returns the write
+   * rate.
+   */
   private Rate write() throws IOException, InterruptedException {
-    // Past the tick that the last write stamped, and what counts as the same time.
+    // Sleep past the kernel tick of the previous write and the tolerance within which timestamps
+    // count as equal.
     TimeUnit.MILLISECONDS.sleep(25);
     cluster = new TableIntake();
     long now = System.currentTimeMillis();
@@ -149,10 +157,11 @@ public final class RecentSinkRates {
   }
 
   /**
-   * How fast a write was.
+   * The throughput of one write.
    *
-   * @param entries a second, by the clock on the wall
-   * @param entriesOfACore a second of processor time: the same where nothing else runs
+   * @param entries entries per second of wall-clock time
+   * @param entriesOfACore entries per second of CPU time, which equals the wall-clock rate on an
+   *     idle machine
    */
   private record Rate(double entries, double entriesOfACore) {
     static void median(List<Rate> of, ObjectNode out) {

@@ -7,7 +7,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What was measured in several rounds, by name: the median counts, and all values are told. */
+/**
+ * Collects named measurements over several benchmark rounds, and reports each median together with
+ * the individual values.
+ */
 final class Rounds {
   private final Map<String, List<Double>> values = new LinkedHashMap<>();
 
@@ -16,7 +19,7 @@ final class Rounds {
     System.err.println("bench:   " + name + " " + rounded(value));
   }
 
-  /** The median; NaN if it was not measured. */
+  /** Returns the median of the named measurement, or NaN if it has no values. */
   double median(String name) {
     List<Double> sorted = values.getOrDefault(name, List.of()).stream().sorted().toList();
     int middle = sorted.size() / 2;
@@ -28,7 +31,10 @@ final class Rounds {
         : (sorted.get(middle - 1) + sorted.get(middle)) / 2;
   }
 
-  /** {@code NAME: MEDIAN} for each, and below {@code rounds} what each round gave. */
+  /**
+   * Writes the median of each measurement to the JSON object, and the individual values to its
+   * {@code rounds} field.
+   */
   void write(ObjectNode to) {
     values.keySet().forEach(name -> to.put(name, rounded(median(name))));
     ObjectNode rounds = to.putObject("rounds");
@@ -39,7 +45,10 @@ final class Rounds {
         });
   }
 
-  /** One value beside another, to two digits behind the point; left out if one was not measured. */
+  /**
+   * Writes the ratio of the medians of two measurements, rounded to two decimals. Writes nothing if
+   * either measurement is missing.
+   */
   void ratio(ObjectNode to, String name, String of, String by) {
     double ratio = median(of) / median(by);
     if (!Double.isNaN(ratio)) {

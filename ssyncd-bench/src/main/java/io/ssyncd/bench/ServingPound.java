@@ -20,8 +20,9 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A balancer's Pound that answers clients: the real one if {@code SSYNCD_POUND} names it, else the
- * stand-in, with an HTTP server before it that answers in the names of the backends.
+ * A balancer's Pound that serves HTTP clients. It is the real Pound if {@code SSYNCD_POUND} is set.
+ * Otherwise it is the Pound simulator behind an HTTP server that responds with the name of the
+ * chosen backend.
  */
 final class ServingPound implements AutoCloseable {
   private static final int BATCH_BYTES = 30_000;
@@ -29,20 +30,25 @@ final class ServingPound implements AutoCloseable {
   private static final Duration FILLED = Duration.ofMinutes(2);
   private static final Duration QUIET = Duration.ofMillis(300);
 
-  /** One dump at a time is in memory. */
+  /**
+   * Serialises the session dumps of all instances, so that only one dump is in memory at a time.
+   */
   private static final Object DUMP = new Object();
 
   private final PoundProcess pound;
   private final @Nullable HttpServer http;
   private final ExecutorService answering = Executors.newSingleThreadExecutor();
 
-  /** Whether it is the real one. */
+  /** Returns whether the environment selects the real Pound binary instead of the simulator. */
   static boolean real() {
     String binary = System.getenv(PoundProcess.REAL_POUND);
     return binary != null && !binary.isBlank();
   }
 
-  /** Starts it where its member lives, whose daemon finds it. */
+  /**
+   * Starts Pound for the member, with its session socket in the directory that the member's daemon
+   * watches.
+   */
   ServingPound(NetworkNamespace host, Member member, Farm farm)
       throws IOException, InterruptedException {
     if (real()) {
@@ -68,7 +74,8 @@ final class ServingPound implements AutoCloseable {
         exchange -> {
           try (exchange) {
             String cookie = exchange.getRequestHeaders().getFirst("Cookie");
-            // As the check of keepalived, which has none.
+            // A request without a cookie, such as keepalived's health check, gets status 503 and
+            // creates no session.
             if (cookie == null) {
               exchange.sendResponseHeaders(503, -1);
               return;
@@ -88,7 +95,10 @@ final class ServingPound implements AutoCloseable {
     return FarmChange.name(backend).getBytes(StandardCharsets.US_ASCII);
   }
 
-  /** Writes sessions over its session socket; returns when it has told them all again. */
+  /**
+   * Writes the sessions to Pound's session socket, then requests a dump to verify that Pound holds
+   * all of them.
+   */
   void fill(List<SyncFrame> sessions) throws IOException {
     String farm = pound.farm().name();
     try (SyncClient client = SyncClient.connect(pound.socket())) {
@@ -110,7 +120,7 @@ final class ServingPound implements AutoCloseable {
     }
   }
 
-  /** {@code kill -9}. */
+  /** Stops the HTTP server, if any, and kills Pound with SIGKILL. */
   @Override
   public void close() {
     if (http != null) {

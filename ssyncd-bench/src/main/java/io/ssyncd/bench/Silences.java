@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * How long a member told nothing at the most, while the leader's Pound has a new session every
- * millisecond: as its watch stream is heard.
+ * Measures the longest gap between two events in any member's {@code watch} stream, while the
+ * leader's Pound creates one session per millisecond.
  */
 final class Silences implements AutoCloseable {
   private static final int RATE = 1_000;
@@ -22,7 +22,10 @@ final class Silences implements AutoCloseable {
   private final List<WatchStream> streams = new ArrayList<>();
   private final List<Heard> all = new ArrayList<>();
 
-  /** What one thread heard of one member. */
+  /**
+   * Tracks the last event time and the longest gap, in nanoseconds, of one member's {@code watch}
+   * stream.
+   */
   private static final class Heard {
     private final AtomicLong last = new AtomicLong(System.nanoTime());
     private final AtomicLong longest = new AtomicLong();
@@ -32,7 +35,10 @@ final class Silences implements AutoCloseable {
     }
   }
 
-  /** The sessions come in from now on. */
+  /**
+   * Opens a {@code watch} stream to every member and starts creating sessions in the leader's
+   * Pound.
+   */
   Silences(Cluster cluster, Member leader, String name) throws IOException {
     pound = leader.pound(SystemBench.FARM);
     for (Member member : cluster.members()) {
@@ -43,12 +49,15 @@ final class Silences implements AutoCloseable {
     pound.command("rate " + RATE + " " + MOST_SECONDS + " " + Keys.named(name).prefix());
   }
 
-  /** What was before does not count. */
+  /** Discards the gaps measured so far. */
   void begin() {
     all.forEach(heard -> heard.longest.set(0));
   }
 
-  /** Since {@link #begin}, and until now where a member is silent still. */
+  /**
+   * Returns the longest gap between events since {@link #begin}, including a gap that has not ended
+   * yet.
+   */
   double longestMs() {
     long now = System.nanoTime();
     return all.stream()
@@ -60,7 +69,7 @@ final class Silences implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Another rate ends the one before it.
+    // A new rate command cancels the previous one, which stops the simulator's session load.
     pound.command("rate 1 1 end");
     pound.command("wait");
     for (WatchStream stream : streams) {

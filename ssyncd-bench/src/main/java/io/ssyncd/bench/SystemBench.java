@@ -16,9 +16,9 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * Measures the whole: three daemon processes of the distribution, each with a stand-in for Pound as
- * a process of its own, on this machine. Prints one JSON document; judges no speed, and ends with 1
- * if clients lost their backends. The progress goes to standard error.
+ * Runs the system benchmarks on this machine, with three daemon processes that each have a Pound
+ * simulator process. Prints the results as one JSON document, and the progress to standard error.
+ * It enforces no performance limits, but exits with 1 if clients lost their backends.
  */
 public final class SystemBench {
   static final String FARM = "bench";
@@ -39,13 +39,17 @@ public final class SystemBench {
     this.directory = directory;
   }
 
-  /** Runs all; the optional argument names the measurements to run, joined by commas. */
+  /**
+   * Runs the benchmarks named in the optional comma-separated argument. The default is {@code
+   * rates,latency}.
+   */
   public static void main(String[] args) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory("ssyncd-bench");
     SystemBench bench = new SystemBench(directory);
     bench.run(args.length == 0 ? "rates,latency" : args[0]);
     System.out.println(JSON.writerWithDefaultPrettyPrinter().writeValueAsString(bench.out));
-    // After a failure scripts/bench does: an error here would take the place of the first.
+    // This is not in a finally block, because a cleanup error would hide the original exception.
+    // After a failure, scripts/bench deletes the directory.
     delete(directory);
     System.exit(bench.asItShould ? 0 : 1);
   }
@@ -100,30 +104,42 @@ public final class SystemBench {
     return Integer.getInteger("ssyncd.bench.rounds", otherwise);
   }
 
-  /** Numbers of sessions, or of files in a dataset. */
+  /**
+   * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
+   * number of sessions, or of files in a dataset.
+   */
   static int[] sizes(String otherwise) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", otherwise).split(",", -1))
         .mapToInt(Integer::parseInt)
         .toArray();
   }
 
-  /** Members that sync their logs as those of operators do; the test kit's do not. */
+  /**
+   * Returns a cluster specification whose members fsync their Raft logs by default, as in
+   * production. The test kit's default is not to fsync.
+   */
   static ClusterSpec spec(Path directory) {
     ClusterSpec spec = ClusterSpec.in(directory).line("cluster.durability = " + DURABILITY);
     return TLS ? spec.tls() : spec;
   }
 
-  /** Its standbys write their Pounds on promotion only. */
+  /** Builds a cluster whose standbys write sessions to Pound only on promotion. */
   private static Cluster replicating(Path directory) {
     return three(directory).writtenOnPromotion().build();
   }
 
-  /** Its standbys keep their Pounds current, which are as slow as real ones. */
+  /**
+   * Builds a cluster whose standbys continuously write sessions to simulated Pounds that are as
+   * slow as real ones.
+   */
   private static Cluster writing(Path directory) {
     return three(directory).slowPounds().build();
   }
 
-  /** Three members as operators have them. */
+  /**
+   * Returns the specification of a three-member cluster with one farm and the production election
+   * timeout.
+   */
   static ClusterSpec three(Path directory) {
     return spec(directory).defaultElectionTimeout().farm(FARM, "4x86400");
   }

@@ -39,9 +39,10 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * The codec and the table of 100,000 records, without a log: sessions with keys of 32 bytes; if
- * mixed, every other one is an entry of a kernel table, with {@value #STAMPS} stamps. Figures of
- * the first four are per mutation, in batches of {@value #BATCH}; of the others, per whole table.
+ * Benchmarks the log entry codec and a {@link SessionTable} of 100,000 records, without a Raft log.
+ * The records are sessions with 32-byte keys. In the mixed variant, every other record is an
+ * xt_recent entry with {@value #STAMPS} timestamps. The first four benchmarks report the time per
+ * mutation, in batches of {@value #BATCH}. The others report the time for all records.
  */
 @State(org.openjdk.jmh.annotations.Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -55,18 +56,27 @@ public class TableBenchmark {
   private static final int STAMPS = 8;
   private static final int IPV4_BYTES = 4;
 
-  /** Behind version, type, the name lb1 and the epoch. */
+  /**
+   * The byte offset of the sequence number in an encoded batch. It follows the version, the type,
+   * the member name "lb1" and the epoch.
+   */
   private static final int SEQUENCE_AT = 1 + 1 + 1 + 3 + 8;
 
   private static final Scope FARM = Scope.farm("f1");
 
-  /** Of what kinds the records are. */
+  /**
+   * The record kinds to benchmark: only Pound sessions, or half sessions and half xt_recent
+   * entries.
+   */
   @Param({"http", "mixed"})
   public String kinds = "http";
 
   private final SplittableRandom random = new SplittableRandom(1);
 
-  /** Those of {@value #IPV4_BYTES} bytes are addresses, of entries of the kernel table. */
+  /**
+   * The keys of all records. A key of {@value #IPV4_BYTES} bytes is the address of an xt_recent
+   * entry; the others are session keys.
+   */
   private final List<Bytes> keys = new ArrayList<>();
 
   private final BatchBuilder builder = new BatchBuilder();
@@ -80,7 +90,10 @@ public class TableBenchmark {
   private long epoch;
   private long sequence;
 
-  /** Fills the table. */
+  /**
+   * Fills the replicated state, and prepares the encoded batches and the snapshot that the
+   * benchmarks use.
+   */
   @Setup
   public void fill() throws IOException {
     for (int i = 0; i < RECORDS; i++) {
@@ -142,7 +155,7 @@ public class TableBenchmark {
     return outcome;
   }
 
-  /** Mutations into bytes. */
+  /** Measures encoding a batch of mutations into a log entry. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public byte[] encode() {
@@ -151,21 +164,21 @@ public class TableBenchmark {
     return builder.encode("lb1", epoch, 1);
   }
 
-  /** Bytes into mutations. */
+  /** Measures decoding a log entry into mutations. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Entry decode() throws MalformedEntryException {
     return EntryCodec.decode(batch, interner);
   }
 
-  /** Refreshes of random sessions: made, encoded, decoded, applied. */
+  /** Measures creating, encoding, decoding and applying updates of random existing records. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Outcome makeEncodeAndApplyRefreshes() {
     return apply(i -> keys.get(random.nextInt(RECORDS)));
   }
 
-  /** Refreshes of random sessions: decoded and applied, nothing else. */
+  /** Measures decoding and applying pre-encoded updates of random existing records. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Outcome applyRefreshes() {
@@ -174,13 +187,13 @@ public class TableBenchmark {
     return applied(entry);
   }
 
-  /** The whole table's digest, as status asks for it. */
+  /** Measures obtaining the checksum of the replicated state, which {@code status} reports. */
   @Benchmark
   public String digest() {
     return table.digest();
   }
 
-  /** All sessions of the farm, one by one, as a write goes through them. */
+  /** Measures iterating over all sessions of the farm, as a full write to Pound does. */
   @Benchmark
   public long records() {
     long newest = 0;
@@ -190,7 +203,7 @@ public class TableBenchmark {
     return newest;
   }
 
-  /** A snapshot into memory. */
+  /** Measures writing a snapshot of the replicated state to memory. */
   @Benchmark
   public ByteArrayOutputStream writeSnapshot() throws IOException {
     ByteArrayOutputStream to = new ByteArrayOutputStream(16 << 20);
@@ -198,7 +211,7 @@ public class TableBenchmark {
     return to;
   }
 
-  /** A snapshot from memory, checked. */
+  /** Measures reading and validating a snapshot from memory. */
   @Benchmark
   public SessionTable readSnapshot() throws IOException {
     SessionTable read = new SessionTable();

@@ -10,11 +10,12 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * What clients notice of an upgrade: three balancers get another release of the daemon, one after
- * the other and the one that serves last. Before that one, the first goes back and forward again.
+ * Measures the effect of a rolling upgrade of three balancers on clients. The standbys are upgraded
+ * first, then one of them is rolled back and upgraded again, and the serving balancer is upgraded
+ * last.
  */
 final class Upgrade {
-  /** Browsers wait longer. */
+  /** The timeout of each client request. It is stricter than that of a browser. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private final Path directory;
@@ -25,7 +26,7 @@ final class Upgrade {
     this.from = from;
   }
 
-  /** Whether no request failed, and no client reached another backend. */
+  /** Runs the upgrade. Returns true if no request failed and no client changed backends. */
   boolean run(int sessions, ObjectNode out) throws IOException, InterruptedException {
     Distribution to = Distribution.built();
     try (FailoverCluster balancers = new FailoverCluster(directory, sessions).of(from)) {

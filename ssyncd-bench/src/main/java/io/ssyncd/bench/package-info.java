@@ -1,8 +1,9 @@
 /**
- * Benchmarks of the parts and of the whole.
+ * Microbenchmarks and system benchmarks of ssyncd. Start with {@link SystemBench}.
  *
  * <p>The benchmarks assert nothing, except that {@code failover} exits with 1 if a client changed
- * backends. A field name ends with its unit. The following fields need an explanation.
+ * backends. The name of each field in the JSON output ends with its unit. The following fields need
+ * an explanation.
  *
  * <p>{@code rates}: {@code sessionsPerSecond} is measured without standby sync, and {@code
  * withStandbysPoundsPerSecond} with it. {@code leaderBytesASession} and {@code

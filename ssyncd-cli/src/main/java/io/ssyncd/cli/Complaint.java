@@ -11,9 +11,8 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
- * What a command line that is not understood is answered: what is wrong, what was perhaps meant,
- * and where more is said. Three lines, not the whole help: the mistake should still be on the
- * screen.
+ * Reports an invalid command line with the error, a spelling suggestion and a pointer to {@code
+ * --help}. It omits the full help, so that the error stays on the screen.
  */
 public final class Complaint implements IParameterExceptionHandler {
   @Override

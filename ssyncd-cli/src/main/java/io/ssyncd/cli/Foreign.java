@@ -5,13 +5,16 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Text of strangers on a terminal: what a terminal would obey is shown instead, as are characters
- * that turn the direction of a line around.
+ * Escapes untrusted text for display on a terminal. Control characters and bidirectional formatting
+ * characters are made visible instead of taking effect.
  */
 public final class Foreign {
   private Foreign() {}
 
-  /** The text with {@code \x1b} for each of these; as it is where there are none. */
+  /**
+   * Replaces control characters and invisible formatting characters with hexadecimal escapes such
+   * as {@code \x1b}.
+   */
   public static String shown(String text) {
     StringBuilder out = new StringBuilder(text.length());
     for (int i = 0; i < text.length(); i++) {
@@ -28,8 +31,8 @@ public final class Foreign {
   }
 
   /**
-   * Bytes, one character of ISO-8859-1 each, such as the key of a session. Bytes that are UTF-8
-   * stay, for a terminal takes them as letters; control characters of either encoding are shown.
+   * Escapes a byte string, such as a session key, that has one ISO-8859-1 character for each byte.
+   * Printable UTF-8 sequences are kept; control characters of either encoding are escaped.
    */
   public static String shownBytes(String latin1) {
     StringBuilder out = new StringBuilder(latin1.length());
@@ -53,8 +56,9 @@ public final class Foreign {
   }
 
   /**
-   * Bytes, one character each, as text: what is UTF-8 is read as that, else what is no ASCII is
-   * shown as {@code \\xNN}, as {@code find} takes it. Control characters stay.
+   * Decodes a byte string (one character for each byte) as UTF-8. If it is not valid UTF-8,
+   * non-ASCII bytes become {@code \xNN}, which {@code ssyncdctl find} accepts. Control characters
+   * are not escaped.
    */
   public static String letters(String latin1) {
     byte[] bytes = latin1.getBytes(StandardCharsets.ISO_8859_1);
@@ -69,7 +73,10 @@ public final class Foreign {
     }
   }
 
-  /** How many bytes from there on are one character of UTF-8 beyond ASCII; 0 if they are none. */
+  /**
+   * Returns the length of the multi-byte UTF-8 sequence at the given index, or 0 if none starts
+   * there.
+   */
   private static int utf8Length(String bytes, int at) {
     int first = bytes.charAt(at);
     int length =

@@ -22,8 +22,9 @@ public final class JournalPriority extends ClassicConverter {
   }
 
   /**
-   * Children of a service inherit the variable even if their output is redirected, so
-   * systemd.exec(5) requires a comparison with the actual stream.
+   * Detects whether standard error is the journal. Child processes inherit {@code JOURNAL_STREAM}
+   * even if their output is redirected, so systemd.exec(5) requires a comparison with the actual
+   * stream.
    *
    * @param journalStream the journal connection as {@code DEVICE:INODE}; null outside systemd
    */

@@ -6,9 +6,9 @@ import java.util.Arrays;
 import java.util.stream.Collectors;
 
 /**
- * What a line of the log says, and the exception below it, for {@code %msg} in logback's files:
- * names of others that are in it neither begin a line nor steer a terminal. The lines of an
- * exception begin with a tab, so that none passes for one with a time.
+ * A logback converter for {@code %msg} that prints the message and its exception with control
+ * characters escaped. Untrusted text can therefore neither forge a log line nor control a terminal.
+ * Exception lines start with a tab, so that none looks like a new log line.
  */
 public final class LogText extends ThrowableProxyConverter {
   @Override
@@ -18,7 +18,7 @@ public final class LogText extends ThrowableProxyConverter {
     return text.toString();
   }
 
-  /** Tabs do no harm, and stack traces have some. */
+  /** Escapes control characters except tabs, which are harmless and occur in stack traces. */
   private static String shown(String text) {
     return Arrays.stream(text.split("\t", -1))
         .map(Foreign::shown)

@@ -4,21 +4,24 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.Optional;
 
-/** The word that somebody who typed another one probably meant. */
+/** Suggests the word that the user probably meant after a typing error. */
 public final class Nearest {
-  /** Further apart than this is another word, not a slip. */
+  /** The largest edit distance that still counts as a typing error. */
   private static final int MAX_DISTANCE = 3;
 
   private Nearest() {}
 
-  /** The nearest of the words; empty if none is near. */
+  /**
+   * Returns the word that is most similar to {@code typed}, or an empty result if none is similar
+   * enough.
+   */
   public static Optional<String> to(String typed, Collection<String> words) {
     return words.stream()
         .filter(word -> distance(typed, word) <= Math.min(MAX_DISTANCE, word.length() / 2))
         .min(Comparator.comparingInt(word -> distance(typed, word)));
   }
 
-  /** The number of letters to insert, drop or change (Levenshtein). */
+  /** Returns the Levenshtein distance between two strings. */
   private static int distance(String a, String b) {
     int[] row = new int[b.length() + 1];
     for (int j = 0; j <= b.length(); j++) {

@@ -7,11 +7,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
 /**
- * Lists items of {@code show} and {@code count} in the old daemon's words, which scripts parse. Its
- * captured replies are among the test resources; times of entries are milliseconds since 1970 where
- * it had jiffies. Session keys are bytes and stay as they are, but for control characters; in the
- * place of one that is a secret stands the name that reports call the session by. Of one listing;
- * not thread-safe.
+ * Formats the output of {@code show} and {@code count} like the legacy C++ ssyncd, because scripts
+ * parse it. The test resources contain captured legacy output. Entry times are milliseconds since
+ * 1970, where the legacy daemon printed jiffies. Session keys are printed as raw bytes with control
+ * characters escaped; a secret key is replaced by the session's alias. Use one instance for each
+ * listing. Not thread-safe.
  */
 public final class OldListing {
   private final Consumer<byte[]> out;
@@ -22,25 +22,28 @@ public final class OldListing {
   private boolean any;
 
   /**
-   * An empty listing.
+   * Creates an empty listing.
    *
-   * @param out takes its lines as they come
+   * @param out receives each line as soon as it is formatted
    */
   public OldListing(Consumer<byte[]> out) {
     this.out = out;
   }
 
-  /** Whether nothing was listed. */
+  /** Returns whether no line has been written. */
   public boolean isEmpty() {
     return !any;
   }
 
-  /** How many keys were not shown. */
+  /** Returns the number of secret keys that were replaced by an alias. */
   public long hidden() {
     return hidden;
   }
 
-  /** A session of {@code show http}; those of a farm, a listener and a service come together. */
+  /**
+   * Writes one session of {@code show http}. Sessions must arrive grouped by farm, listener and
+   * service.
+   */
   public void session(JsonNode json) {
     RecordView item = new RecordView(json);
     String farm = item.scope();
@@ -76,7 +79,7 @@ public final class OldListing {
     return Foreign.shownBytes(item.key());
   }
 
-  /** An item of {@code show}, of whatever kind. */
+  /** Writes one item of {@code show}, in the format of its record kind. */
   public void record(JsonNode json) {
     RecordView item = new RecordView(json);
     if (item.hasText()) {
@@ -88,7 +91,10 @@ public final class OldListing {
     }
   }
 
-  /** A record of a kind that the old daemon did not have, as its kind puts it. */
+  /**
+   * Writes a record of a kind that the legacy daemon did not support, using the text supplied in
+   * the item.
+   */
   private void inWords(RecordView item) {
     table(item);
     String whose = item.hasKey() ? key(item) : item.address();
@@ -97,7 +103,7 @@ public final class OldListing {
     bytes(" " + whose + to + Foreign.shownBytes(text) + "\n");
   }
 
-  /** An entry of {@code show recent}; those of a table come together. */
+  /** Writes one xt_recent entry of {@code show recent}. Entries must arrive grouped by table. */
   public void entry(JsonNode json) {
     RecordView item = new RecordView(json);
     table(item);
@@ -117,7 +123,7 @@ public final class OldListing {
     }
   }
 
-  /** A farm or a table of {@code count}. */
+  /** Writes the record count of one farm, table or map. */
   public void count(JsonNode json) {
     CountItem item = new CountItem(json);
     String name = Foreign.shown(item.scope());
@@ -134,7 +140,10 @@ public final class OldListing {
     out.accept(line.getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Keys and addresses of backends are bytes, one character each. */
+  /**
+   * Writes a line with one byte for each character, because session keys and backend addresses are
+   * raw bytes.
+   */
   private void bytes(String line) {
     any = true;
     out.accept(line.getBytes(StandardCharsets.ISO_8859_1));

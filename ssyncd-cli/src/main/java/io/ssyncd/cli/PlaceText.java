@@ -3,27 +3,33 @@ package io.ssyncd.cli;
 import io.ssyncd.cli.response.RecordView;
 
 /**
- * Where a session is, for people: services by their names, those without one by their position as
- * {@code #1}, backends by address and port.
+ * Formats a session's listener, service and backend for operators. An unnamed service is shown by
+ * its position, such as {@code #1}, and a backend by its address and port.
  */
 public final class PlaceText {
   private static final String NOT_HERE = " (not on this host)";
 
   private PlaceText() {}
 
-  /** {@code port 443, service web}. */
+  /** Returns the session's listener and service, such as {@code port 443, service web}. */
   public static String of(RecordView session) {
     String listener =
         session.hasPort() ? "port " + session.port() : "listener #" + session.listener();
     return listener + ", service " + service(session) + (isHere(session) ? "" : NOT_HERE);
   }
 
-  /** {@code web}. */
+  /**
+   * Returns the name of the session's service, or its position such as {@code #1} if it has no
+   * name.
+   */
   public static String service(RecordView session) {
     return session.hasServiceName() ? session.serviceName() : "#" + session.service();
   }
 
-  /** {@code 10.0.0.11:8080}, or the mark that stands for it. */
+  /**
+   * Returns the session's backend, such as {@code 10.0.0.11:8080}, or the stored value that stands
+   * for the backend, such as a firewall mark.
+   */
   public static String backend(RecordView session) {
     if (session.hasData()) {
       return session.data();
@@ -35,12 +41,14 @@ public final class PlaceText {
     return address.isEmpty() ? "#" + session.backend() : address;
   }
 
-  /** The same, and whether this host has it, if it has the service. */
+  /**
+   * Returns the session's backend, with a note if this host has the service but not that backend.
+   */
   public static String backendOfService(RecordView session) {
     return backend(session) + (isHere(session) && !session.backendHere() ? NOT_HERE : "");
   }
 
-  /** Whether this host has its service. */
+  /** Returns whether the session's service is configured on this host. */
   public static boolean isHere(RecordView session) {
     return session.serviceHere();
   }

@@ -9,12 +9,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Summarises the members' readiness in a {@code status} document for people. */
+/**
+ * Summarises the members' failover readiness from a {@code status} JSON document as text for
+ * operators.
+ */
 public final class ReadinessVerdicts {
 
   private ReadinessVerdicts() {}
 
-  /** Returns whether the daemon reports readiness, which one of release 1.0.0 does not. */
+  /** Returns whether the daemon reports readiness. Release 1.0.0 does not. */
   public static boolean isReported(ClusterView status) {
     return status.members().stream().anyMatch(MemberView::hasReadiness);
   }
@@ -55,7 +58,10 @@ public final class ReadinessVerdicts {
     return Optional.ofNullable(worst);
   }
 
-  /** An impact that only a later release knows ranks as lost state. */
+  /**
+   * Ranks a readiness problem by its impact. An unknown impact from a later release ranks like lost
+   * state.
+   */
   private static int cost(Subject subject) {
     return switch (subject.impact()) {
       case "none" -> 0;
@@ -66,7 +72,10 @@ public final class ReadinessVerdicts {
     };
   }
 
-  /** Returns one line for each cost of a failover that raises no warning. */
+  /**
+   * Returns one line for each negative effect of a failover that does not raise a warning, such as
+   * one that the configuration causes deliberately.
+   */
   public static List<String> plannedCosts(ClusterView status) {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
@@ -90,7 +99,9 @@ public final class ReadinessVerdicts {
     return lines;
   }
 
-  /** Returns the cost of a subject as a verb phrase that follows "A failover would". */
+  /**
+   * Returns the impact of a readiness problem as a verb phrase that completes "A failover would".
+   */
   public static String effect(Subject subject) {
     String name = subject.subject();
     boolean stored = name.startsWith("files") || name.startsWith("dataset");

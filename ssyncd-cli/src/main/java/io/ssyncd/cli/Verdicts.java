@@ -15,19 +15,19 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * The answers that {@code status} begins with, out of its document: a word or two, and why. Who
- * asks says how names are shown.
+ * Builds the summary lines at the top of {@code status} from its JSON document. The caller supplies
+ * the function that formats names.
  */
 public final class Verdicts {
-  /** As many names are told; more are counted. */
+  /** The maximum number of names in a list; further names are only counted. */
   private static final int MAX_NAMES = 3;
 
-  /** Of a node that knows no members, not itself either. */
+  /** The summary for a daemon that knows no cluster members, not even itself. */
   private static final String OUTSIDE = "unknown, because this member is not in a cluster";
 
   private Verdicts() {}
 
-  /** Who leads. */
+  /** Returns the leader's name and current activity. */
   public static String leader(ClusterView status, UnaryOperator<String> shown) {
     Optional<String> leader = status.leader();
     if (status.members().isEmpty()) {
@@ -49,7 +49,7 @@ public final class Verdicts {
         };
   }
 
-  /** Whether all members hold the same. */
+  /** Returns a summary of whether all members hold the same records. */
   public static String sync(StatusResponse status, UnaryOperator<String> shown) {
     long all = members(status).count();
     if (all == 0) {
@@ -83,7 +83,7 @@ public final class Verdicts {
         : "replicating; the newest changes have not yet reached " + names(behind);
   }
 
-  /** How many more members may fail. */
+  /** Returns a summary of the quorum, including how many more members may fail. */
   public static String quorum(ClusterView status) {
     if (status.members().isEmpty()) {
       return OUTSIDE;
@@ -131,8 +131,8 @@ public final class Verdicts {
   }
 
   /**
-   * Counts the reachable members that an operator has taken out of service. A 1.0.0 daemon does not
-   * name the member in a field, so each of its warnings counts.
+   * Counts the reachable members in maintenance mode. The warnings of release 1.0.0 have no member
+   * field, so each of them counts.
    */
   private static long outOfService(ClusterView status) {
     return warnings(status, WarningCatalogue.OUT_OF_SERVICE)
@@ -145,7 +145,7 @@ public final class Verdicts {
     return members(status).anyMatch(m -> m.name().equals(name) && m.reachable());
   }
 
-  /** Whether all members hold the same files, where there are sets of them. */
+  /** Returns a summary of whether the file sets are equal on all members. */
   public static String files(StatusResponse status, UnaryOperator<String> shown) {
     List<String> apart = new ArrayList<>();
     for (FileSetSummary set : status.files()) {
@@ -165,7 +165,7 @@ public final class Verdicts {
         : "NOT EQUAL: " + names(apart) + "; see ssyncdctl files status";
   }
 
-  /** For whom an upgrade of the cluster waits. */
+  /** Returns a summary that names the members for which a rolling upgrade is waiting. */
   public static String upgrade(StatusResponse status, UnaryOperator<String> shown) {
     List<String> awaited = new ArrayList<>();
     status.awaited().forEach(member -> awaited.add(shown.apply(member)));
@@ -182,7 +182,7 @@ public final class Verdicts {
     return status.members().stream();
   }
 
-  /** Joins names with commas, and counts those beyond the third. */
+  /** Joins up to three names with commas, and appends the number of remaining names. */
   public static String names(List<String> all) {
     if (all.size() <= MAX_NAMES) {
       return String.join(", ", all);

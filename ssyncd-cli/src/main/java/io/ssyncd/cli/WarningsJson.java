@@ -7,7 +7,10 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.util.List;
 
-/** The {@code warnings} list of the JSON documents: a contract with scripts. */
+/**
+ * Encodes and decodes the {@code warnings} list of the JSON output. The format is stable, because
+ * scripts depend on it.
+ */
 public final class WarningsJson {
   private WarningsJson() {}
 

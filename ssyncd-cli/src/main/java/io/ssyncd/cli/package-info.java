@@ -1,6 +1,6 @@
 /**
- * What the command lines of the daemon and of its tool share: how they complain, how they help, and
- * the words in which both tell what there is.
+ * Code that the command lines of the daemon and of ssyncdctl share: usage errors, terminal
+ * escaping, log formatting and status summaries. Start with {@link Verdicts}.
  */
 @NullMarked
 package io.ssyncd.cli;

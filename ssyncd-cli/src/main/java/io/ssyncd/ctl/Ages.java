@@ -5,11 +5,11 @@ import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
 
-/** Times as people say them. */
+/** Formats durations and timestamps for operators. */
 final class Ages {
   private Ages() {}
 
-  /** Such as {@code 3 h 2 min}. */
+  /** Formats a duration in its two largest units, such as {@code 3 h 2 min}. */
   static String of(Duration age) {
     if (age.isNegative() || age.toSeconds() < 1) {
       return "0 s";
@@ -26,7 +26,10 @@ final class Ages {
     return age.toDays() + " d " + age.toHoursPart() + " h";
   }
 
-  /** How long ago, in one unit; a dash for none. */
+  /**
+   * Formats the time since an ISO 8601 timestamp in its largest unit. Returns a dash if the
+   * timestamp is missing or invalid.
+   */
   static String ago(String time, Instant now) {
     try {
       return ago(Duration.between(Instant.parse(time), now));
@@ -40,12 +43,14 @@ final class Ages {
     return of(age).replaceFirst("^(\\d+ \\S+).*", "$1") + " ago";
   }
 
-  /** To the second, such as {@code 2026-01-01T00:00:00Z}. */
+  /**
+   * Formats an ISO 8601 timestamp without fractional seconds, such as {@code 2026-01-01T00:00:00Z}.
+   */
   static String second(String time) {
     return time.replaceFirst("\\.\\d+Z$", "Z");
   }
 
-  /** Likewise, of milliseconds since 1970. */
+  /** Formats milliseconds since 1970 as an ISO 8601 timestamp without fractional seconds. */
   static String second(long ms) {
     return Instant.ofEpochMilli(ms).truncatedTo(ChronoUnit.SECONDS).toString();
   }

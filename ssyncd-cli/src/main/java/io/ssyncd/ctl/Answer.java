@@ -3,9 +3,9 @@ package io.ssyncd.ctl;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * The end of a reply.
+ * The final message of the daemon's response on the control socket.
  *
- * @param exit the exit code that the daemon gives it
- * @param result what was asked for, other than items
+ * @param exit the exit code that the daemon assigns to the command
+ * @param result the response data, apart from the items that were streamed before it
  */
 record Answer(int exit, ObjectNode result) {}

@@ -10,7 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code clear}. */
+/** Implements {@code ssyncdctl clear}, which deletes replicated records. */
 @Command(
     name = "clear",
     description = {

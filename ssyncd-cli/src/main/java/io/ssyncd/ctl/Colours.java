@@ -5,16 +5,22 @@ import picocli.CommandLine.Help;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Help.ColorScheme;
 
-/** Colours, where somebody sees them and has not asked for none (https://no-color.org). */
+/**
+ * Enables colours if the output is a terminal and {@code NO_COLOR} is not set
+ * (https://no-color.org).
+ */
 final class Colours {
   private Colours() {}
 
-  /** Of the help. */
+  /** Returns the colour scheme for the help text. */
   static ColorScheme scheme() {
     return Help.defaultColorScheme(wanted(Terminal.own(), System.getenv()) ? Ansi.ON : Ansi.OFF);
   }
 
-  /** Whether a terminal that can show them shows the answer. */
+  /**
+   * Returns whether standard output is a terminal that supports colours, and {@code NO_COLOR} is
+   * unset or empty.
+   */
   static boolean wanted(Terminal terminal, Map<String, String> environment) {
     return terminal.out() && terminal.moves() && environment.getOrDefault("NO_COLOR", "").isEmpty();
   }

@@ -4,11 +4,11 @@ import io.ssyncd.cli.Foreign;
 import java.util.Locale;
 
 /**
- * Text and numbers in columns of a terminal. A name that is too long loses its middle; a number
- * that is too wide is rounded. Control characters are shown, not obeyed.
+ * Fits text and numbers into fixed-width terminal columns. Long text is abbreviated in the middle,
+ * wide numbers are rounded, and control characters are escaped.
  */
 final class Columns {
-  /** As wide as every layout is allowed to be. */
+  /** The maximum width of any output layout, in terminal columns. */
   static final int WIDTH = 80;
 
   private static final int NAME_WIDTH = 20;
@@ -17,24 +17,27 @@ final class Columns {
 
   private Columns() {}
 
-  /** At the left of so many columns. */
+  /** Left-aligns text in a field of the given width, abbreviating it if necessary. */
   static String left(String text, int width) {
     String fits = fit(text, width);
     return fits + " ".repeat(width - width(fits));
   }
 
-  /** At the right of so many columns. */
+  /** Right-aligns text in a field of the given width, abbreviating it if necessary. */
   static String right(String text, int width) {
     String fits = fit(text, width);
     return " ".repeat(width - width(fits)) + fits;
   }
 
-  /** A number at the right of so many columns: as it is, or rounded down to 1.2M and the like. */
+  /**
+   * Right-aligns a number in a field of the given width. A number that is too wide is rounded, such
+   * as to 1.2M.
+   */
   static String right(long number, int width) {
     return right(number(number, width), width);
   }
 
-  /** At most so many columns; what is cut out of the middle leaves two dots. */
+  /** Escapes text and shortens it to the given width by replacing its middle with two dots. */
   static String fit(String text, int width) {
     String shown = Foreign.shown(text);
     if (width(shown) <= width) {
@@ -47,12 +50,12 @@ final class Columns {
     return head(shown, width - CUT.length() - tail) + CUT + tail(shown, tail);
   }
 
-  /** A name in a sentence. */
+  /** Escapes and shortens a name for use within a sentence. */
   static String name(String name) {
     return fit(name, NAME_WIDTH);
   }
 
-  /** A number in at most so many columns, as exactly as they allow. */
+  /** Formats a number as precisely as the given width allows, using suffixes such as K and M. */
   static String number(long number, int width) {
     String whole = Long.toString(number);
     if (whole.length() <= width || number < 0) {
@@ -73,7 +76,7 @@ final class Columns {
     return whole;
   }
 
-  /** Columns that a terminal takes for text without control characters. */
+  /** Returns the number of terminal columns that text without control characters occupies. */
   static int width(String text) {
     return text.codePoints().map(Columns::width).sum();
   }
@@ -106,7 +109,10 @@ final class Columns {
     return text.substring(begin);
   }
 
-  /** Marks take no column, characters of East Asia and pictures two. */
+  /**
+   * Returns the terminal width of a code point: 0 for combining and format characters, 2 for East
+   * Asian characters and emoji, otherwise 1.
+   */
   private static int width(int codePoint) {
     int type = Character.getType(codePoint);
     if (type == Character.NON_SPACING_MARK

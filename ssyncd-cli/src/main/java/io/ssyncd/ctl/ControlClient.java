@@ -21,39 +21,40 @@ import java.time.Duration;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Puts one request to the daemon and takes its reply. */
+/** Sends one request to the daemon's control socket and reads the response. */
 final class ControlClient {
   private static final int BODY_CHUNK_BYTES = 64 * 1024;
 
   private ControlClient() {}
 
-  /** Takes the items of a reply as they come. */
+  /** Receives the items of a streamed response as they arrive. */
   interface Items {
     void take(ObjectNode item);
 
     /**
-     * The request is sent.
+     * Called after the request has been sent.
      *
-     * @param enough says, from any thread, that no more items are wanted, only the result
+     * @param enough lets any thread stop the stream of items early
      */
     default void asked(Enough enough) {}
   }
 
-  /** Ends items early. */
+  /** Stops the stream of response items early. */
   interface Enough {
     /**
-     * Says so; the result is awaited as before.
+     * Requests the daemon to send no more items. The final result still arrives.
      *
-     * @throws IOException if the daemon is gone
+     * @throws IOException if the connection to the daemon is closed
      */
     void say() throws IOException;
   }
 
   /**
-   * Asks. A daemon that was started a moment ago is waited for until it listens.
+   * Sends a request and returns the response. If the daemon is still starting, waits until it
+   * listens.
    *
-   * @param patience a daemon that is there but silent for so long, such as a stopped one, is not
-   *     waited for any longer
+   * @param patience how long the daemon may stay silent, for example while suspended, before the
+   *     request fails
    */
   static Answer ask(Path socket, ObjectNode request, Duration patience, Items items)
       throws ControlException {
@@ -61,9 +62,9 @@ final class ControlClient {
   }
 
   /**
-   * As {@link #ask(Path, ObjectNode, Duration, Items)}.
+   * Sends a request with an optional body, and returns the response.
    *
-   * @param body a file that goes behind the request; null for none
+   * @param body a file to send after the request; null for none
    */
   static Answer ask(
       Path socket, ObjectNode request, Duration patience, @Nullable Path body, Items items)

@@ -1,13 +1,13 @@
 package io.ssyncd.ctl;
 
-/** The daemon did not answer, or said no. */
+/** Thrown if the daemon does not respond to a request or rejects it. */
 final class ControlException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** No daemon listens at the socket. */
+  /** The error code for a control socket on which no daemon listens. */
   static final String NOT_RUNNING = "not-running";
 
-  /** The daemon said no. */
+  /** The error code for a request that the daemon rejected. */
   static final String REFUSED = "refused";
 
   private final int exit;
@@ -23,7 +23,7 @@ final class ControlException extends Exception {
     return exit;
   }
 
-  /** In JSON: a word for scripts. */
+  /** Returns the machine-readable error code for the JSON output. */
   String code() {
     return code;
   }

@@ -6,7 +6,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code count}. */
+/** Implements {@code ssyncdctl count}, which counts replicated records. */
 @Command(
     name = "count",
     description = {

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** The end of a daemon that was told to. */
+/** Waits for the daemon's process to exit after a shutdown request. */
 final class DaemonEnd {
   private static final Duration MOST = Duration.ofSeconds(15);
   private static final Duration POLL = Duration.ofMillis(20);
@@ -15,9 +15,9 @@ final class DaemonEnd {
   private DaemonEnd() {}
 
   /**
-   * Waits until the process has ended, or for 15 s: scripts start the next one at once.
+   * Waits up to 15 s for the daemon to exit, because scripts often start a new daemon immediately.
    *
-   * @param answer may name the process, and how much longer it can take
+   * @param answer the daemon's response, which may contain its process ID and an additional delay
    */
   static void await(CliContext context, HandoverResponse answer) {
     long pid = answer.pid();
@@ -31,7 +31,10 @@ final class DaemonEnd {
     }
   }
 
-  /** A dead process that nobody has buried has given back all that it held. */
+  /**
+   * Returns whether a process is alive. A zombie counts as exited, because it has released all of
+   * its resources.
+   */
   private static boolean runs(long pid) {
     try {
       String stat =

@@ -3,7 +3,9 @@ package io.ssyncd.ctl;
 import io.ssyncd.cli.response.DataStatusResponse;
 import picocli.CommandLine.Command;
 
-/** {@code data}; alone it is {@code data status}. */
+/**
+ * Groups the {@code ssyncdctl data} subcommands. Without a subcommand, it runs {@code data status}.
+ */
 @Command(
     name = "data",
     subcommands = {
@@ -21,7 +23,9 @@ final class DataCommand extends BaseCommand {
     return status(context, "");
   }
 
-  /** Prints how a set stands; without a name, all. */
+  /**
+   * Prints the status of a dataset, or of all datasets if the name is empty. Returns the exit code.
+   */
   static int status(CliContext context, String set) throws ControlException {
     return context.print(
         context.send(CliContext.newRequest("data-status").put("set", set)),

@@ -6,7 +6,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code data drop}. */
+/** Implements {@code ssyncdctl data drop}, which destroys a preserved copy of a dataset. */
 @Command(
     name = "drop",
     description = {

@@ -5,7 +5,7 @@ import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code data pull}. */
+/** Implements {@code ssyncdctl data pull}, which updates this member's replica of a dataset. */
 @Command(
     name = "pull",
     description = "Brings this member's replica of a dataset up to date.",

@@ -5,7 +5,9 @@ import io.ssyncd.cli.response.DataActionResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code data snapshot}. */
+/**
+ * Implements {@code ssyncdctl data snapshot}, which makes the leader take a snapshot of a dataset.
+ */
 @Command(
     name = "snapshot",
     description = "Makes the leader take a snapshot now, if the dataset has changed.",

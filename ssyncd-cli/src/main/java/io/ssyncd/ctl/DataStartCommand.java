@@ -6,7 +6,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code data start}. */
+/** Implements {@code ssyncdctl data start}, which starts the replication of a dataset. */
 @Command(
     name = "start",
     description = {

@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code data status}. */
+/** Implements {@code ssyncdctl data status}, which shows the state of each dataset's replicas. */
 @Command(
     name = "status",
     description = {

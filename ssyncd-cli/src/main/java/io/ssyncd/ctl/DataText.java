@@ -11,11 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Datasets for people, in 80 columns. */
+/** Formats the results of the dataset commands as text for an 80-column terminal. */
 final class DataText {
   private DataText() {}
 
-  /** {@code data status}. */
+  /** Formats the output of {@code ssyncdctl data status}. */
   static String status(DataStatusResponse status) {
     List<String> sets = new ArrayList<>();
     status.sets().forEach(set -> sets.add(set(set)));
@@ -98,7 +98,7 @@ final class DataText {
         : Optional.empty();
   }
 
-  /** A set in one sentence, for {@code status}. */
+  /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
   static String brief(Dataset set) {
     StringBuilder out = new StringBuilder(where(set));
     if (set.isStarted()) {
@@ -117,12 +117,12 @@ final class DataText {
     return out.toString();
   }
 
-  /** {@code data start}, {@code snapshot} and {@code pull}. */
+  /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
   static String reached(DataActionResponse end, String words) {
     return Prose.of("", "  ", end.set() + ": " + words + " " + end.generation());
   }
 
-  /** {@code data drop}. */
+  /** Formats the output of {@code ssyncdctl data drop}. */
   static String dropped(DataActionResponse end) {
     String did = end.dryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();

@@ -6,7 +6,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code diff}. */
+/** Implements {@code ssyncdctl diff}, which lists the records that differ between two members. */
 @Command(
     name = "diff",
     description = {

@@ -8,7 +8,7 @@ import io.ssyncd.cli.response.DiffResponse.ScopeDiff;
 import io.ssyncd.cli.response.RecordView;
 import java.time.Instant;
 
-/** {@code diff} for people. */
+/** Formats the result of {@code ssyncdctl diff} as text. */
 final class DiffText {
   private DiffText() {}
 

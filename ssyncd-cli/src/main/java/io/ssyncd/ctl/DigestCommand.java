@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
-/** {@code digest}. */
+/**
+ * Implements {@code ssyncdctl digest}, which compares the members' checksums of the replicated
+ * state.
+ */
 @Command(
     name = "digest",
     description = {
@@ -48,7 +51,10 @@ final class DigestCommand extends BaseCommand {
     return out.toString();
   }
 
-  /** What most have, and then who has it and who has not. */
+  /**
+   * Appends a row with the majority's record count and digest, followed by the members grouped by
+   * comparison result.
+   */
   private static void row(
       StringBuilder out, String kind, String scope, List<MemberDigest> members) {
     MemberDigest right = null;

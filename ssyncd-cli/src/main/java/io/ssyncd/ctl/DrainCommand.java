@@ -7,7 +7,7 @@ import java.time.Duration;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code drain}. */
+/** Implements {@code ssyncdctl drain}, which transfers leadership and then stops the daemon. */
 @Command(
     name = "drain",
     description = {

@@ -9,7 +9,10 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/** {@code http FARM}, or another kind alone: what {@code start} and {@code stop} take. */
+/**
+ * The arguments of {@code ssyncdctl start} and {@code stop}: either {@code http FARM}, or another
+ * record kind without a name.
+ */
 final class FeedArguments {
   @Spec(Target.MIXEE)
   private @Nullable CommandSpec spec;
@@ -37,7 +40,7 @@ final class FeedArguments {
     return kind.equals(KindWord.HTTP);
   }
 
-  /** As people call it. */
+  /** Describes the selection for messages, such as {@code farm shop}. */
   @Override
   public String toString() {
     Nouns nouns = Nouns.of(kind);

@@ -14,8 +14,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What the cluster holds of each farm and table, and how it gets there and back, in 80 columns. If
- * there are too many, those in trouble are shown first and then the largest.
+ * Formats the status table of farms, tables and maps in 80 columns: their record counts, and the
+ * state of reading and writing them locally. Rows with problems come first, followed by the
+ * largest.
  */
 final class FeedsText {
   static final String HEADING = "FARM, TABLE OR MAP";
@@ -41,7 +42,10 @@ final class FeedsText {
     return text.out.toString();
   }
 
-  /** A farm or table: how it is collected and written is shown where this node knows it. */
+  /**
+   * One farm, table or map. {@code source} and {@code sink} are missing nodes if this member has no
+   * local status for it.
+   */
   private record Row(String name, long records, SourceView source, Sink sink) {
     boolean isTrouble() {
       return !source.isAbsent() && source.started() && (!source.connected() || sink.hasLastError());
@@ -116,7 +120,10 @@ final class FeedsText {
     return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(KindWord.HTTP);
   }
 
-  /** Names a farm, table or map, or all of a kind as {@code nft (all maps)}. */
+  /**
+   * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
+   * a source that covers a whole record kind.
+   */
   static String label(ScopeView source) {
     String kind = source.kind();
     return coversAll(source) ? kind + " (" + Nouns.of(kind).all() + ")" : Rates.name(source);
@@ -144,7 +151,8 @@ final class FeedsText {
       String kind = source.kind();
       String name = Rates.name(source);
       Long records = held.remove(name);
-      // One feed brings all tables of a kind; a farm may be called so.
+      // One source can cover all tables or maps of its kind. A farm may have the same special name,
+      // so the kind is checked too.
       boolean all = coversAll(source);
       rows.add(
           new Row(
@@ -182,7 +190,9 @@ final class FeedsText {
     }
   }
 
-  /** The last write into each farm and table; nothing for what was never written. */
+  /**
+   * Appends the result of the last write to each farm, table or map, followed by any write errors.
+   */
   private void writes() {
     Grid grid =
         Grid.of(

@@ -2,7 +2,7 @@ package io.ssyncd.ctl;
 
 import picocli.CommandLine.Command;
 
-/** {@code files}. */
+/** Groups the {@code ssyncdctl files} subcommands, which manage file sets. */
 @Command(
     name = "files",
     subcommands = {

@@ -7,7 +7,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code files diff}. */
+/**
+ * Implements {@code ssyncdctl files diff}, which compares local files with a version or another
+ * member.
+ */
 @Command(
     name = "diff",
     description = {

@@ -6,7 +6,10 @@ import io.ssyncd.cli.response.FilesDiffResponse.FileDiff;
 import java.util.ArrayList;
 import java.util.List;
 
-/** {@code files diff} for people: as {@code diff -u}, with what else differs in words. */
+/**
+ * Formats the result of {@code ssyncdctl files diff} like {@code diff -u}, and describes metadata
+ * differences in words.
+ */
 final class FilesDiffText {
   private FilesDiffText() {}
 
@@ -34,7 +37,7 @@ final class FilesDiffText {
     for (FileDiff file : diff.files()) {
       out.append('\n').append(Prose.of("", "  ", headline(file)));
       for (String line : file.lines()) {
-        // Not cut: it is to be read, and to be copied.
+        // Diff lines are neither wrapped nor truncated, so that they can be copied.
         out.append(Foreign.shown(line.replace("\t", "    "))).append('\n');
       }
     }

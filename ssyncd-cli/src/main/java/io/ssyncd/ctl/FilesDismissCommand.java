@@ -5,7 +5,7 @@ import io.ssyncd.cli.response.FilesDismissResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code files dismiss}. */
+/** Implements {@code ssyncdctl files dismiss}, which clears the warning about conflict copies. */
 @Command(
     name = "dismiss",
     description = {

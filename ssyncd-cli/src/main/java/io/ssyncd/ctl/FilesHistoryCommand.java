@@ -6,7 +6,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code files history}. */
+/** Implements {@code ssyncdctl files history}, which lists the versions of a file set. */
 @Command(
     name = "history",
     description = "Lists the versions of a file set with author, time and outcome.",

@@ -7,7 +7,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code files restore}. */
+/**
+ * Implements {@code ssyncdctl files restore}, which rolls a file set back to an earlier version.
+ */
 @Command(
     name = "restore",
     description = {

@@ -8,7 +8,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code files status}. */
+/**
+ * Implements {@code ssyncdctl files status}, which shows whether all members have a file set's
+ * current version.
+ */
 @Command(
     name = "status",
     description = "Shows whether every member has a file set's current version.",

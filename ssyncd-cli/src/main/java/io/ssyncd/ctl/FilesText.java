@@ -10,13 +10,13 @@ import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatus;
 import io.ssyncd.cli.response.FilesStatusResponse.MemberFiles;
 import java.time.Instant;
 
-/** File sets for people, in 80 columns. */
+/** Formats the results of the file set commands as text for an 80-column terminal. */
 final class FilesText {
   private static final int MOST_ROWS = 40;
 
   private FilesText() {}
 
-  /** {@code files status}. */
+  /** Formats the output of {@code ssyncdctl files status}. */
   static String status(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
     for (FileSetStatus set : status.sets()) {
@@ -86,7 +86,7 @@ final class FilesText {
     return grid;
   }
 
-  /** {@code files write} and {@code files restore}. */
+  /** Formats the result of {@code ssyncdctl files write} or {@code files restore}. */
   static String published(FilesPublishResponse end) {
     String version = "version " + end.number() + " of " + end.set();
     String why = end.why();
@@ -113,7 +113,7 @@ final class FilesText {
         });
   }
 
-  /** {@code files dismiss}. */
+  /** Formats the output of {@code ssyncdctl files dismiss}. */
   static String dismissed(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
     for (Dismissal member : result.members()) {
@@ -134,7 +134,7 @@ final class FilesText {
         : out.toString();
   }
 
-  /** {@code files history}. */
+  /** Formats the output of {@code ssyncdctl files history}. */
   static String history(FilesHistoryResponse history) {
     long current = history.current();
     StringBuilder out = new StringBuilder();

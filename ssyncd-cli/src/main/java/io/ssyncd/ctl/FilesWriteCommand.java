@@ -8,7 +8,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code files write}. */
+/**
+ * Implements {@code ssyncdctl files write}, which publishes local files as a new version of a file
+ * set.
+ */
 @Command(
     name = "write",
     description = {

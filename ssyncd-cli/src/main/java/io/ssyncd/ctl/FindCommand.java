@@ -10,7 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** {@code find}. */
+/** Implements {@code ssyncdctl find}, which shows the backend to which a client is assigned. */
 @Command(
     name = "find",
     description = {

@@ -3,7 +3,10 @@ package io.ssyncd.ctl;
 import io.ssyncd.cli.Foreign;
 import java.util.List;
 
-/** Rows under a heading, in columns of fixed widths: 80 or less with the blanks between them. */
+/**
+ * A text table with a heading row and fixed-width columns. The total width, including separators,
+ * is at most 80 characters.
+ */
 final class Grid {
   /**
    * A column.
@@ -45,7 +48,10 @@ final class Grid {
     return new Column(head, width, Alignment.RIGHT);
   }
 
-  /** Text, or numbers, which are rounded rather than cut. */
+  /**
+   * Adds a row. A cell that is too wide for its column is truncated, except that a {@code Long} is
+   * rounded instead.
+   */
   Grid row(Object... cells) {
     StringBuilder line = new StringBuilder();
     for (int i = 0; i < columns.size(); i++) {
@@ -65,7 +71,10 @@ final class Grid {
     return this;
   }
 
-  /** Adds a row whose last cell moves to a line of its own if its column is too narrow. */
+  /**
+   * Adds a row. If the last cell is too wide for its column, that cell is printed on a separate
+   * line.
+   */
   Grid rowWithLongEnd(Object... cells) {
     int last = columns.size() - 1;
     String end = String.valueOf(cells[last]);
@@ -79,7 +88,7 @@ final class Grid {
     return this;
   }
 
-  /** A line of its own among the rows. */
+  /** Adds a line of text that spans all columns. */
   Grid line(String text) {
     out.append(Columns.fit(text, Columns.WIDTH)).append('\n');
     return this;

@@ -11,9 +11,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The verdict that {@code status} begins with. Its first word always matches the exit code. */
+/**
+ * Builds the health summary at the top of the {@code ssyncdctl status} output. The summary's first
+ * word always matches the exit code.
+ */
 final class Headline {
-  /** The verdict describes at most this many members. The warnings name all of them. */
+  /**
+   * The headline describes at most this many faulty members. The warnings below the headline name
+   * all of them.
+   */
   private static final int MAX_MEMBERS = 3;
 
   private Headline() {}

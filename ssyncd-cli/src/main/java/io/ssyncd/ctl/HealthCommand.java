@@ -6,7 +6,7 @@ import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.daemon.control.Exit;
 import picocli.CommandLine.Command;
 
-/** {@code health}. */
+/** Implements {@code ssyncdctl health}, which prints the cluster health as one word. */
 @Command(
     name = "health",
     description = "Prints the cluster health as one word, for scripts.",

@@ -9,7 +9,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code help}. Unlike picocli's own help command, this one also finds nested commands. */
+/**
+ * Implements {@code ssyncdctl help}. Unlike picocli's own help command, this one also finds nested
+ * commands.
+ */
 @Command(
     name = "help",
     description = "Shows the help of ssyncdctl or of one command.",

@@ -11,7 +11,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code history}. */
+/**
+ * Implements {@code ssyncdctl history}, which lists the past changes to a client's records from the
+ * Raft log.
+ */
 @Command(
     name = "history",
     description = {

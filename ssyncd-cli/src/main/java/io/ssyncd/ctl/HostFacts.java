@@ -10,14 +10,20 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** What this host says of itself: by files of the kernel, and by programs that only look. */
+/**
+ * Collects host information for the support archive by reading kernel files and running read-only
+ * commands.
+ */
 final class HostFacts {
-  /** Of each file and program the last so many bytes are of interest. */
+  /**
+   * The maximum number of bytes collected from the end of a log file or from the start of a
+   * command's output.
+   */
   static final int MAX_BYTES = 16 * 1024 * 1024;
 
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
-  /** What a balancer's sessions depend on. */
+  /** The files in /proc and /sys that help to diagnose session replication problems. */
   private static final List<String> SETTINGS =
       List.of(
           "/proc/version",
@@ -60,7 +66,7 @@ final class HostFacts {
 
   private HostFacts() {}
 
-  /** Settings of the running kernel, a line or more each. */
+  /** Returns the path and content of each kernel file, or a note if the file is unreadable. */
   static String settings() {
     StringBuilder all = new StringBuilder();
     for (String file : SETTINGS) {
@@ -73,7 +79,10 @@ final class HostFacts {
     return all.toString();
   }
 
-  /** Which programs there are, and of which release. */
+  /**
+   * Returns the versions of the JVM, the operating system and related programs such as keepalived
+   * and Pound.
+   */
   static String versions() {
     StringBuilder all = new StringBuilder();
     for (String property : List.of("java.vm.name", "java.runtime.version", "os.arch")) {
@@ -91,9 +100,9 @@ final class HostFacts {
   }
 
   /**
-   * What a program says, on either stream.
+   * Runs a command and returns its combined standard output and standard error.
    *
-   * @throws IOException if it cannot be started, or does not end in time
+   * @throws IOException if the command cannot be started or times out
    */
   static String said(List<String> command) throws IOException {
     try (ChildProcess child =
@@ -109,7 +118,7 @@ final class HostFacts {
     }
   }
 
-  /** The end of a file. */
+  /** Returns at most the last {@link #MAX_BYTES} bytes of a file, decoded as UTF-8. */
   static String end(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       in.skipNBytes(Math.max(0, Files.size(file) - MAX_BYTES));

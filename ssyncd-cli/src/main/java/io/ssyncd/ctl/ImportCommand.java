@@ -8,7 +8,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code import}. */
+/**
+ * Implements {@code ssyncdctl import}, which imports records from a master that runs the legacy C++
+ * ssyncd.
+ */
 @Command(
     name = "import",
     sortOptions = false,
@@ -43,7 +46,7 @@ final class ImportCommand extends BaseCommand {
 
   @CommandLine.ArgGroup private @Nullable Until until;
 
-  /** When to end; at most one of them. */
+  /** The mutually exclusive options that determine when the import stops. */
   static final class Until {
     @Option(
         names = "--follow",

@@ -16,11 +16,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How an import goes: a line that renews itself on a terminal, and a report at its end, which comes
- * as well when somebody stops it: the daemon is told, and answers with what was done until then.
+ * Prints the progress of {@code ssyncdctl import} on one updating terminal line, followed by a
+ * final report. On Ctrl-C, this class asks the daemon to stop the import and prints the daemon's
+ * partial report.
  */
 final class ImportText implements ControlClient.Items, AutoCloseable {
-  /** How long who stops it waits for the end; then comes what was told last. */
+  /**
+   * How long the shutdown hook waits for the final report before printing the last progress report
+   * instead.
+   */
   private static final Duration ENDING = Duration.ofSeconds(10);
 
   private static final String RENEW = "\r\u001b[K";
@@ -30,7 +34,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
   private final Thread interrupted = Threads.newThread("import-stopped", this::stopped);
   private final CountDownLatch over = new CountDownLatch(1);
 
-  /** Null until the daemon was asked. */
+  /** Asks the daemon to stop the import. Null until the import request has been sent. */
   private volatile ControlClient.@Nullable Enough enough;
 
   private volatile @Nullable ObjectNode last;
@@ -55,13 +59,15 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
     }
   }
 
-  /** It ended so. */
   void done(ObjectNode report) {
     done = true;
     print(report);
   }
 
-  /** By the shutdown hook. Of an import that was not asked for there is nothing to wait for. */
+  /**
+   * Called by the shutdown hook to stop the import and wait for its report. Returns at once if the
+   * import request was never sent.
+   */
   void stopped() {
     ControlClient.Enough asked = enough;
     if (asked == null) {
@@ -117,7 +123,7 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
     return count;
   }
 
-  /** The report for people. */
+  /** Returns the import report as human-readable lines. */
   static List<String> report(ImportReport report) {
     List<String> lines = new ArrayList<>();
     lines.add(
@@ -165,7 +171,8 @@ final class ImportText implements ControlClient.Items, AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(interrupted);
     } catch (IllegalStateException ending) {
-      // The process is being stopped: the hook runs, and says what was done, if nobody did.
+      // The JVM is already shutting down. The shutdown hook prints the last report if no final
+      // report was printed.
     }
   }
 }

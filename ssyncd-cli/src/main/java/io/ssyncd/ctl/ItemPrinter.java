@@ -2,13 +2,15 @@ package io.ssyncd.ctl;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
-/** Prints items one by one, however many there are. */
+/** Prints the items of a streamed daemon response one at a time, without keeping them in memory. */
 interface ItemPrinter {
   void item(ObjectNode item);
 
   void end();
 
-  /** One JSON document whose {@code items} are printed as they come. */
+  /**
+   * Prints one JSON document, appending each item to the {@code items} array as the item arrives.
+   */
   final class Json implements ItemPrinter {
     private static final String HEAD = "{\"version\":1,\"items\":[";
 

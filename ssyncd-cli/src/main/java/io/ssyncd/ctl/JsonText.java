@@ -20,11 +20,11 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Documents from text and back, by the streaming half of Jackson alone: an ObjectMapper would cost
- * a tool that lives for a tenth of a second a third of its life.
+ * Parses and serializes JSON with Jackson's streaming API only, because loading an ObjectMapper
+ * would take about a third of ssyncdctl's run time.
  *
- * <p>What is written is fit for a terminal: control characters are escaped, those beyond ASCII as
- * well.
+ * <p>The output is safe for a terminal: all control characters are escaped, including non-ASCII
+ * ones.
  */
 final class JsonText {
   private static final JsonFactory FACTORY = new JsonFactory();
@@ -37,9 +37,9 @@ final class JsonText {
   private JsonText() {}
 
   /**
-   * The one document of a text; a missing node if there is none.
+   * Parses one JSON document. Returns a missing node if the text is empty.
    *
-   * @throws IOException if it is not JSON, or nested too deeply for Jackson
+   * @throws IOException if the text is not valid JSON or is nested too deeply for Jackson
    */
   static JsonNode read(String text) throws IOException {
     try (JsonParser parser = FACTORY.createParser(text)) {
@@ -62,7 +62,10 @@ final class JsonText {
     return out.toString();
   }
 
-  /** The nodes' own way to write themselves asks an ObjectMapper how. */
+  /**
+   * Writes the tree recursively, because Jackson's built-in node serialization would load an
+   * ObjectMapper.
+   */
   private static void write(JsonNode node, JsonGenerator to) throws IOException {
     switch (node.getNodeType()) {
       case OBJECT -> {
@@ -138,7 +141,10 @@ final class JsonText {
     return node;
   }
 
-  /** The control characters that Jackson does not think of: DEL, and U+0080 to U+009F. */
+  /**
+   * Escapes the control characters that Jackson leaves unescaped by default: DEL and U+0080 to
+   * U+009F.
+   */
   private static final class Controls extends CharacterEscapes {
     private static final long serialVersionUID = 1;
     private static final int DEL = 0x7f;

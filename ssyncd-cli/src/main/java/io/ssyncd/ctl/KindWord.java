@@ -10,17 +10,19 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * The word for a kind of records, as it is typed. Those of the product are offered; whether a
- * daemon has one, and that of a program around it, is for the daemon to say.
+ * Converts and completes a record kind on the command line. Completion offers only the built-in
+ * kinds. The daemon, not this class, checks whether a kind is configured.
  */
 class KindWord implements ITypeConverter<String>, Iterable<String> {
-  /** Sessions of farms: the old tool had texts of their own for them. */
+  /**
+   * The record kind of Pound sticky sessions. Output for this kind must match the legacy C++ tool.
+   */
   static final String HTTP = "http";
 
-  /** Entries of xt_recent tables: it had texts for them as well. */
+  /** The record kind of xt_recent entries. Output for this kind must match the legacy C++ tool. */
   static final String RECENT = "recent";
 
-  /** Elements of nftables maps. */
+  /** The record kind of nftables map elements. */
   static final String NFT = "nft";
 
   private final List<String> offered;
@@ -53,12 +55,12 @@ class KindWord implements ITypeConverter<String>, Iterable<String> {
     return offered.iterator();
   }
 
-  /** The words of all kinds that there are. */
+  /** Returns the command-line names of all record kinds, including the custom kind. */
   static List<String> all() {
     return Arrays.stream(Kind.values()).map(Kind::word).toList();
   }
 
-  /** A kind, or whether this node is master or backup. */
+  /** Accepts a record kind or the word {@code mode}, as in {@code ssyncdctl show mode}. */
   static final class OrMode extends KindWord {
     static final String MODE = "mode";
 
@@ -67,7 +69,7 @@ class KindWord implements ITypeConverter<String>, Iterable<String> {
     }
   }
 
-  /** A kind, or all of them. */
+  /** Accepts a record kind or the word {@code all}, as in {@code ssyncdctl write all}. */
   static final class OrAll extends KindWord {
     static final String ALL = "all";
 

@@ -19,7 +19,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 
-/** {@code ssyncdctl}: asks the daemon of this host, through its control socket. */
+/**
+ * The entry point of {@code ssyncdctl}, which sends commands to the local daemon through the
+ * control socket.
+ */
 @Command(
     name = "ssyncdctl",
     versionProvider = Version.class,
@@ -64,14 +67,14 @@ public final class Main implements Runnable, CliContext.Provider {
       usageHelp = true,
       scope = ScopeType.INHERIT,
       description = "Show this help, with examples.")
-  @SuppressWarnings("UnusedVariable") // picocli acts on it
+  @SuppressWarnings("UnusedVariable") // Picocli handles this option itself.
   private boolean help;
 
   @Option(
       names = {"-V", "--version"},
       versionHelp = true,
       description = "Print the version.")
-  @SuppressWarnings("UnusedVariable") // picocli acts on it
+  @SuppressWarnings("UnusedVariable") // Picocli handles this option itself.
   private boolean version;
 
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -86,7 +89,7 @@ public final class Main implements Runnable, CliContext.Provider {
     this.terminal = terminal;
   }
 
-  /** Runs one verb and exits with its code. */
+  /** Runs one command and exits with the command's exit code. */
   public static void main(String[] args) {
     int exit = run(System.out, System.err, args);
     System.out.flush();
@@ -94,10 +97,10 @@ public final class Main implements Runnable, CliContext.Provider {
   }
 
   /**
-   * Runs one verb.
+   * Runs one command.
    *
-   * @param out takes the answer, and nothing else
-   * @param err takes errors and reports
+   * @param out receives only the command's result
+   * @param err receives errors, progress and reports
    * @return the exit code
    */
   static int run(PrintStream out, PrintStream err, String... args) {
@@ -118,12 +121,14 @@ public final class Main implements Runnable, CliContext.Provider {
     return line.execute(args);
   }
 
-  /** The tool with all its verbs, for what tells of it: manual pages, completion. */
+  /**
+   * Returns the picocli model with all commands, for generating manual pages and shell completion.
+   */
   public static CommandLine commandLine() {
     return new Main(System.out, System.err, Terminal.own()).commandLine(Topic.of());
   }
 
-  /** What one can want to do, in words, and the verbs for it, both in the order of the help. */
+  /** Returns the command names grouped by help heading, in the order of the help output. */
   public static Map<String, List<String>> topics() {
     Map<String, List<String>> topics = new LinkedHashMap<>();
     for (Topic topic : Topic.values()) {
@@ -136,14 +141,15 @@ public final class Main implements Runnable, CliContext.Provider {
     CommandLine line = new CommandLine(this);
     verbs.forEach(line::addSubcommand);
     line.setCaseInsensitiveEnumValuesAllowed(true);
-    // @FILE would read a file, and errors would show it to who may run this by sudo only.
+    // Expanding @FILE arguments would let a sudo user read any file through the error messages.
     line.setExpandAtFiles(false);
     line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
     line.setColorScheme(Colours.scheme());
     line.setParameterExceptionHandler(new Complaint());
     if (verbs.size() > 1) {
-      TopicList.in(line); // one verb alone is in no list
+      TopicList.in(
+          line); // The grouped command list is needed only when several commands are loaded.
     }
     exitCodes(line);
     return line;

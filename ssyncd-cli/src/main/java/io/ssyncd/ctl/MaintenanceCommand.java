@@ -9,7 +9,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code maintenance}. */
+/**
+ * Implements {@code ssyncdctl maintenance}, which turns maintenance mode on or off for the local
+ * member.
+ */
 @Command(
     name = "maintenance",
     description = "Turns maintenance mode on or off for this member.",
@@ -27,12 +30,12 @@ import picocli.CommandLine.Parameters;
       "the reason."
     })
 final class MaintenanceCommand extends BaseCommand {
-  /** Which way. */
+  /** Whether to enter or leave maintenance mode. */
   enum To {
     ON,
     OFF;
 
-    /** As it is typed, and offered by completion. */
+    /** Returns the lower-case name used on the command line and in shell completion. */
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT);

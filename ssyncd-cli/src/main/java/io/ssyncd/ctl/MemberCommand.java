@@ -5,7 +5,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code member add} and {@code member remove}. */
+/** Implements {@code ssyncdctl member}, whose subcommands change the cluster membership. */
 @Command(
     name = "member",
     subcommands = {MemberCommand.Add.class, MemberCommand.Remove.class},
@@ -28,7 +28,7 @@ final class MemberCommand extends BaseCommand {
     return answer.exit();
   }
 
-  /** {@code member add}. */
+  /** Implements {@code ssyncdctl member add}. */
   @Command(
       name = "add",
       description = {"Adds a member, or changes an existing member's address."},
@@ -73,7 +73,7 @@ final class MemberCommand extends BaseCommand {
     }
   }
 
-  /** {@code member remove}. */
+  /** Implements {@code ssyncdctl member remove}. */
   @Command(
       name = "remove",
       description = "Removes a member. A leader first transfers its leadership.",

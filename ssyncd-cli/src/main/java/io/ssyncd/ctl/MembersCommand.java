@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import io.ssyncd.cli.response.ClusterView;
 import picocli.CommandLine.Command;
 
-/** {@code members}. */
+/** Implements {@code ssyncdctl members}, which lists the cluster members. */
 @Command(
     name = "members",
     description = "Lists the members with their roles, lag and addresses.",

@@ -5,11 +5,14 @@ import java.util.List;
 import java.util.OptionalDouble;
 import java.util.OptionalLong;
 
-/** The members for people, in 80 columns. */
+/** Formats the member list as a text table that fits 80 columns. */
 final class MembersText {
   private MembersText() {}
 
-  /** All that is known of each. */
+  /**
+   * Returns a table with each member's role, state, reachability, log position, clock offset and
+   * address.
+   */
   static String of(List<MemberView> members) {
     Grid grid =
         Grid.of(
@@ -39,7 +42,7 @@ final class MembersText {
     return member.voter() ? member.role() : "joining";
   }
 
-  /** How far a clock is ahead, in the unit that fits. */
+  /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */
   private static String offset(OptionalDouble ms) {
     if (ms.isEmpty()) {
       return "-";
@@ -48,7 +51,7 @@ final class MembersText {
     return Math.abs(value) < 1000 ? value + "ms" : Math.round(value / 1000.0) + "s";
   }
 
-  /** How far a member is behind; of one that does not answer nobody knows. */
+  /** Returns the member's replication lag, or a dash if the member is unreachable. */
   static Object lag(MemberView member, OptionalLong lag) {
     return member.reachable() ? number(lag) : "-";
   }

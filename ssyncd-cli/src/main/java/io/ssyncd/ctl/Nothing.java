@@ -4,9 +4,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Optional;
 
 /**
- * Says beside the output that there is nothing in it: to people always, and to scripts of an
- * nftables map that they name, for one that nobody has looks like an empty one there. Of farms and
- * tables scripts read both outputs together, as the old tool had it.
+ * Wraps a printer and writes a note to standard error if there were no items.
+ *
+ * <p>The note is always printed for terminal users. Scripts get the note only when they name an
+ * nftables map, because an unknown map would otherwise look empty. They get no note for farms and
+ * tables, because scripts written for the legacy C++ tool read both output streams together.
  */
 final class Nothing implements ItemPrinter {
   private final CliContext context;
@@ -20,7 +22,10 @@ final class Nothing implements ItemPrinter {
     this.out = out;
   }
 
-  /** The printer as it is, or one that also says so. */
+  /**
+   * Returns a wrapper that reports an empty result if the output is a terminal or an nftables map
+   * was named. Otherwise returns the given printer.
+   */
   static ItemPrinter said(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     Nouns nouns = Nouns.of(kind);

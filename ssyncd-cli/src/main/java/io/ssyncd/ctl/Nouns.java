@@ -1,11 +1,11 @@
 package io.ssyncd.ctl;
 
 /**
- * What people call the records of a kind.
+ * The words that messages use for one record kind.
  *
- * @param scope what they are in
- * @param records all together
- * @param cleared what a clear took out of this host, behind a number
+ * @param scope the container of the records: "farm", "table" or "map"
+ * @param records the plural name of the records
+ * @param cleared the phrase that follows the count in the output of {@code ssyncdctl clear}
  */
 record Nouns(String scope, String records, String cleared) {
   static Nouns of(String kind) {
@@ -20,7 +20,7 @@ record Nouns(String scope, String records, String cleared) {
     };
   }
 
-  /** {@code all tables}. */
+  /** Returns a phrase such as "all farms" or "all tables". */
   String all() {
     return "all " + scope + "s";
   }

@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.OldListing;
 import java.util.function.BiConsumer;
 
-/** Prints items as the old tool did, with its newline behind them if there are any. */
+/**
+ * Prints items in the format of the legacy C++ tool, including the extra newline after a non-empty
+ * list.
+ */
 final class OldPrinter implements ItemPrinter {
   private final CliContext context;
   private final OldListing listing;
@@ -16,12 +19,10 @@ final class OldPrinter implements ItemPrinter {
     this.how = how;
   }
 
-  /** Of {@code show}. */
   static ItemPrinter show(CliContext context) {
     return new OldPrinter(context, OldListing::record);
   }
 
-  /** Of {@code count}. */
   static ItemPrinter count(CliContext context) {
     return new OldPrinter(context, OldListing::count);
   }

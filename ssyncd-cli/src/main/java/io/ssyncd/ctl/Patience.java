@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
 
-/** Closes a channel once nothing was heard on it for too long: whoever waits for it goes on. */
+/**
+ * Closes a socket channel when no data has arrived within the timeout, which unblocks the reading
+ * thread.
+ */
 final class Patience implements AutoCloseable {
   private final SocketChannel channel;
   private final long mostNanos;
@@ -20,12 +23,12 @@ final class Patience implements AutoCloseable {
     thread.start();
   }
 
-  /** Something came: the time begins anew. */
+  /** Restarts the timeout. Called whenever data arrives. */
   void heard() {
     heardNanos = System.nanoTime();
   }
 
-  /** Whether it was this that closed the channel. */
+  /** Returns whether this timeout closed the channel. */
   boolean isOver() {
     return over;
   }
@@ -40,7 +43,7 @@ final class Patience implements AutoCloseable {
       over = true;
       channel.close();
     } catch (InterruptedException e) {
-      // The answer came in time.
+      // The timeout was cancelled before it expired.
     } catch (IOException e) {
       throw new AssertionError("cannot close the control socket after a timeout", e);
     }

@@ -5,8 +5,8 @@ import java.io.PrintStream;
 import java.time.Duration;
 
 /**
- * Shows on a terminal that something long goes on, in one line beside the answer that is gone when
- * it is over. Shows nothing elsewhere, nor what is over within a second.
+ * Shows a one-line progress indicator on standard error and erases the line on close. Nothing is
+ * shown during the first second, or if standard error is not a terminal.
  */
 final class Progress implements AutoCloseable {
   private static final Duration PERIOD = Duration.ofMillis(500);
@@ -20,7 +20,9 @@ final class Progress implements AutoCloseable {
   private boolean shown;
 
   /**
-   * @param what goes on
+   * Starts the progress thread if the terminal supports cursor movement.
+   *
+   * @param what the label of the running operation
    */
   Progress(PrintStream err, Terminal terminal, String what) {
     this.err = err;
@@ -30,7 +32,7 @@ final class Progress implements AutoCloseable {
     }
   }
 
-  /** How far it is. */
+  /** Sets the text shown after the label, such as the current step. */
   void at(String how) {
     detail = how;
   }
@@ -49,7 +51,7 @@ final class Progress implements AutoCloseable {
         }
       }
     } catch (InterruptedException e) {
-      // It is over.
+      // The progress line was closed.
     }
   }
 

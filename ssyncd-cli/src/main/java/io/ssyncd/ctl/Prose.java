@@ -2,15 +2,15 @@ package io.ssyncd.ctl;
 
 import io.ssyncd.cli.Foreign;
 
-/** Sentences on lines of {@link Columns#WIDTH} columns. */
+/** Wraps text into lines of at most {@link Columns#WIDTH} columns. */
 final class Prose {
   private Prose() {}
 
   /**
-   * Breaks text between its words.
+   * Wraps text at spaces.
    *
-   * @param first what the first line begins with
-   * @param rest what the others begin with
+   * @param first the prefix of the first line
+   * @param rest the prefix of all following lines
    */
   static String of(String first, String rest, String text) {
     StringBuilder out = new StringBuilder();
@@ -29,7 +29,7 @@ final class Prose {
     return out.append(line.toString().stripTrailing()).append('\n').toString();
   }
 
-  /** A word that is longer than a line goes on in the next one. */
+  /** Appends one character, starting a new line if a word is too long to fit on one line. */
   private static void append(int codePoint, StringBuilder out, StringBuilder line, String rest) {
     String character = Character.toString(codePoint);
     if (Columns.width(line.toString()) + Columns.width(character) > Columns.WIDTH) {

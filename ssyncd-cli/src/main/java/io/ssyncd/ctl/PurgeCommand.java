@@ -12,7 +12,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code purge}. */
+/**
+ * Implements {@code ssyncdctl purge}, which erases selected records from the memory and disks of
+ * all members.
+ */
 @Command(
     name = "purge",
     sortOptions = false,
@@ -133,7 +136,7 @@ final class PurgeCommand extends BaseCommand {
     return out.toString();
   }
 
-  /** How many there are, and where. */
+  /** Returns the total number of records, followed by the count for each farm, table or map. */
   private static String records(PurgeResponse result) {
     long sum = 0;
     StringBuilder where = new StringBuilder();

@@ -9,7 +9,10 @@ import java.nio.charset.Charset;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Asks whoever sits at the terminal; where nobody does, the command itself is the answer. */
+/**
+ * Asks the operator for a yes or no confirmation. If standard input is not a terminal, the command
+ * proceeds without a prompt.
+ */
 final class Question {
   private Question() {}
 
@@ -34,7 +37,7 @@ final class Question {
       return new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
           .readLine();
     } catch (IOException e) {
-      return null; // whoever typed is gone, and has not agreed
+      return null; // A failure to read the terminal counts as "no".
     }
   }
 }

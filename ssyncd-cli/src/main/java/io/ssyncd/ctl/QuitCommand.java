@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import io.ssyncd.cli.response.HandoverResponse;
 import picocli.CommandLine.Command;
 
-/** {@code quit}. */
+/** Implements {@code ssyncdctl quit}, which stops the daemon and waits for the process to exit. */
 @Command(
     name = "quit",
     description = {

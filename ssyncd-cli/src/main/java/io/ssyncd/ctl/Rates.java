@@ -9,13 +9,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * How fast things went between two documents of {@code top}. A counter that went back is one of a
- * daemon that was started anew: nothing is known of its rate.
+ * Rates computed from two samples of {@code ssyncdctl top}. A counter that decreased, as after a
+ * daemon restart, gives a rate of zero.
  *
- * @param interval between the two
- * @param entries of the log, a second
- * @param changes of records, a second
- * @param events of each feed, a second, by kind and name
+ * @param interval the time between the samples
+ * @param entries Raft log entries applied per second
+ * @param changes record changes per second
+ * @param events local events per second, keyed by record kind and farm or table name
  */
 record Rates(Duration interval, double entries, double changes, Map<String, Double> events) {
   static Rates between(TopResponse before, TopResponse after) {
@@ -35,7 +35,10 @@ record Rates(Duration interval, double entries, double changes, Map<String, Doub
         events);
   }
 
-  /** What a farm or table is called, and whatever names one. */
+  /**
+   * Returns a label such as "http shop" from any JSON object with the fields {@code kind} and
+   * {@code scope}.
+   */
   static String name(ScopeView feed) {
     return feed.kind() + " " + feed.scope();
   }
@@ -48,7 +51,7 @@ record Rates(Duration interval, double entries, double changes, Map<String, Doub
     return Math.max(0, after - before) / seconds;
   }
 
-  /** As people read it: exact where it is slow. */
+  /** Formats a rate with one decimal place below 100, and rounded otherwise. */
   static String text(double rate) {
     return rate < 100
         ? String.format(java.util.Locale.ROOT, "%.1f", rate)

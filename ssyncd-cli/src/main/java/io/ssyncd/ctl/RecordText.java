@@ -5,11 +5,14 @@ import io.ssyncd.cli.PlaceText;
 import io.ssyncd.cli.response.RecordView;
 import java.util.List;
 
-/** Records in words. A key that is a secret is told by its name alone. */
+/** Formats replicated records as text. A secret session key is replaced by an opaque name. */
 final class RecordText {
   private RecordText() {}
 
-  /** Where it is, and whose: {@code http shop, port 443, service web, key client}. */
+  /**
+   * Returns the location and key of a record, such as {@code http shop, port 443, service web, key
+   * client}.
+   */
   static String place(RecordView record) {
     String scope = Rates.name(record);
     if (record.hasListener()) {
@@ -24,7 +27,10 @@ final class RecordText {
         : "session " + record.name() + " (secret key hidden)";
   }
 
-  /** What it says: the backend, when a client was seen, or what the daemon has of it in words. */
+  /**
+   * Returns a record's value: the backend of a session, the packet times of an xt_recent entry, or
+   * the daemon's text for other kinds.
+   */
   static String value(RecordView record) {
     if (record.hasBackend()) {
       return "backend "

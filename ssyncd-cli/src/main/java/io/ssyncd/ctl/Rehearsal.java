@@ -18,9 +18,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Plays the verbs that are used most against a daemon that answers by rote, so that the JVM notes
- * which classes they take: {@code lib/archive.sh} makes the archive of them with which the tool
- * starts faster. What is not played is loaded from the jars as ever.
+ * Runs the most common commands against a fake daemon so that the JVM records which classes they
+ * load. {@code lib/archive.sh} uses this run to build the class data sharing (CDS) archive that
+ * speeds up the start of ssyncdctl. Other classes are still loaded from the jars.
  */
 final class Rehearsal {
   private static final List<String[]> PLAY =
@@ -44,7 +44,7 @@ final class Rehearsal {
 
   private Rehearsal() {}
 
-  /** Plays; takes no arguments. */
+  /** Runs the training commands. The arguments are ignored. */
   public static void main(String[] args) throws IOException {
     Path dir = Files.createTempDirectory("ssyncdctl");
     Path socket = dir.resolve("s");

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 
-/** {@code reload}. */
+/** Implements {@code ssyncdctl reload}, which makes the daemon reload its configuration file. */
 @Command(
     name = "reload",
     description = "Makes the daemon reload its configuration file.",

@@ -17,16 +17,17 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** A file that {@code snapshot save} wrote. */
+/** Reads and verifies a file written by {@code ssyncdctl snapshot save}. */
 final class SavedFile {
   private SavedFile() {}
 
   /**
-   * Reads it to its end.
+   * Reads and verifies the whole file.
    *
-   * @param each takes its records; they count once this has returned
-   * @return what it begins with
-   * @throws ControlException if it cannot be read or is damaged; says where
+   * @param each receives every record; the records are known to be valid only after this method
+   *     returns
+   * @return the file's header
+   * @throws ControlException if the file is unreadable or corrupt
    */
   static SavedTable read(Path file, Consumer<SessionRecord> each) throws ControlException {
     try {
@@ -43,9 +44,9 @@ final class SavedFile {
   }
 
   /**
-   * The same, for who has just written it.
+   * Reads and verifies the whole file like {@link #read}, but leaves I/O errors to the caller.
    *
-   * @throws UnusableSnapshotException if it is damaged; says where
+   * @throws UnusableSnapshotException if the file is corrupt; the message gives the position
    */
   static SavedTable verify(Path file, Consumer<SessionRecord> each) throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
@@ -59,7 +60,7 @@ final class SavedFile {
     }
   }
 
-  /** What a result says of it. */
+  /** Summarizes a saved snapshot: the record counts, the cluster name and the log index. */
   static String describe(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {

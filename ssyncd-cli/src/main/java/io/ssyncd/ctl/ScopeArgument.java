@@ -5,15 +5,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code FARM}, {@code TABLE}, or {@code table TABLE} as the old tool had it; the three words of an
- * nftables map are one name.
+ * Parses the command-line words that select one farm, xt_recent table or nftables map. Accepts
+ * {@code FARM}, {@code TABLE}, {@code FAMILY TABLE MAP} and the legacy form {@code table TABLE}.
  */
 final class ScopeArgument {
   static final String DESCRIPTION =
       "Limit the command to this farm, table or map. The legacy form \"recent table NAME\" also"
           + " works.";
 
-  /** Of a map: family, table and its own name. */
+  /** An nftables map is identified by three words: family, table and map name. */
   private static final int MAP_WORDS = 3;
 
   private ScopeArgument() {}
@@ -41,7 +41,7 @@ final class ScopeArgument {
     return Optional.of(words.get(words.size() - 1));
   }
 
-  /** In quotes or not. */
+  /** Accepts {@code FAMILY TABLE MAP} as three arguments or as one quoted argument. */
   private static String map(List<String> words) throws ControlException {
     String name = String.join(" ", words);
     if (name.split(" ", -1).length != MAP_WORDS) {

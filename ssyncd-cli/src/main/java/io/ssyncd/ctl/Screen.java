@@ -12,8 +12,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A terminal that is drawn on as a whole, with plain ANSI sequences and {@code stty}: that is all a
- * live view needs. What was on the terminal before is there again afterwards, however this ends.
+ * A full-screen terminal view that uses only ANSI escape sequences and {@code stty}. The previous
+ * screen and terminal settings are restored on close or JVM shutdown.
  */
 final class Screen implements AutoCloseable {
   private static final String ENTER = "\u001b[?1049h\u001b[?25l\u001b[2J";
@@ -40,9 +40,9 @@ final class Screen implements AutoCloseable {
   }
 
   /**
-   * Takes the terminal.
+   * Switches to the alternate screen and turns off echo and line buffering.
    *
-   * @throws IOException if it cannot be had; then nothing has changed
+   * @throws IOException if {@code stty} fails, in which case the terminal is unchanged
    */
   static Screen open(PrintStream out, InputStream keys) throws IOException, InterruptedException {
     Screen screen = new Screen(out, keys, stty("-g"));
@@ -53,7 +53,7 @@ final class Screen implements AutoCloseable {
     return screen;
   }
 
-  /** How many lines it has now. */
+  /** Returns the current terminal height, or 24 if the height is unknown. */
   int lines() throws InterruptedException {
     try {
       Matcher size = SIZE.matcher(stty("size"));
@@ -64,7 +64,7 @@ final class Screen implements AutoCloseable {
     }
   }
 
-  /** Draws text in the place of what is there; what has no room is left out. */
+  /** Replaces the screen content with the text. Lines that do not fit are omitted. */
   void draw(String text, int lines) {
     StringBuilder all = new StringBuilder(HOME);
     List<String> shown = text.lines().limit(lines).toList();
@@ -77,7 +77,7 @@ final class Screen implements AutoCloseable {
     out.flush();
   }
 
-  /** Waits, but not for longer than that; returns whether somebody wants to leave. */
+  /** Returns true as soon as the user presses q, Escape or Ctrl-C, or false after the timeout. */
   boolean isLeft(long mostMs) throws IOException, InterruptedException {
     long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(mostMs);
     while (System.nanoTime() < end) {
@@ -102,7 +102,7 @@ final class Screen implements AutoCloseable {
     try {
       stty(before);
     } catch (IOException e) {
-      // The terminal is gone.
+      // The terminal was closed, so its settings cannot be restored.
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -114,7 +114,7 @@ final class Screen implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(restore);
     } catch (IllegalStateException e) {
-      // It is running.
+      // The JVM is already shutting down, so the hook cannot be removed.
     }
   }
 

@@ -8,7 +8,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code show}. */
+/**
+ * Implements {@code ssyncdctl show}, which lists replicated records or prints this member's role.
+ */
 @Command(
     name = "show",
     description = {

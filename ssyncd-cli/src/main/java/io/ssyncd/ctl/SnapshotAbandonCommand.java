@@ -3,7 +3,10 @@ package io.ssyncd.ctl;
 import io.ssyncd.cli.response.SnapshotResponse;
 import picocli.CommandLine.Command;
 
-/** {@code snapshot abandon}. */
+/**
+ * Implements {@code ssyncdctl snapshot abandon}, which discards the partial data of an interrupted
+ * restore.
+ */
 @Command(
     name = "abandon",
     description = {

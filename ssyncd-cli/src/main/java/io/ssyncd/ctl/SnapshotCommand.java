@@ -2,7 +2,10 @@ package io.ssyncd.ctl;
 
 import picocli.CommandLine.Command;
 
-/** {@code snapshot}. */
+/**
+ * Implements {@code ssyncdctl snapshot}, whose subcommands back up and restore the replicated
+ * records.
+ */
 @Command(
     name = "snapshot",
     subcommands = {

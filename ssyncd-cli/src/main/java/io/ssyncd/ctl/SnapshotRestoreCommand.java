@@ -9,7 +9,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code snapshot restore}. The whole file is read and checked before the daemon is asked. */
+/**
+ * Implements {@code ssyncdctl snapshot restore}. The whole file is verified before any request is
+ * sent to the daemon.
+ */
 @Command(
     name = "restore",
     description = {

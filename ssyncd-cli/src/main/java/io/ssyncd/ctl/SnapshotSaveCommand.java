@@ -22,8 +22,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code snapshot save}. The file is written beside the wanted one with mode 0600, synced, read
- * back and only then given its name.
+ * Implements {@code ssyncdctl snapshot save}. The snapshot is written to a temporary file with mode
+ * 0600, synced, verified and then renamed atomically.
  */
 @Command(
     name = "save",
@@ -60,7 +60,7 @@ final class SnapshotSaveCommand extends BaseCommand {
     }
     Path beside = null;
     try {
-      // Files.createTempFile makes it readable for its owner alone.
+      // Files.createTempFile makes the file readable only by its owner.
       beside =
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");

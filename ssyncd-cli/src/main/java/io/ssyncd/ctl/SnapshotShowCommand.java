@@ -15,7 +15,10 @@ import java.util.TreeMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code snapshot show}. Reads the whole file; no daemon is asked. */
+/**
+ * Implements {@code ssyncdctl snapshot show}, which verifies a saved file and counts its records
+ * without contacting the daemon.
+ */
 @Command(
     name = "show",
     description = {

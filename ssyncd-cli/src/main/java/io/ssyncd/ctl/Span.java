@@ -7,7 +7,8 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * Reads how long: {@code 90}, which is seconds, {@code 90s}, {@code 10m}, {@code 2h} or {@code 3d}.
+ * Parses a command-line duration such as {@code 90s}, {@code 10m}, {@code 2h} or {@code 3d}. A
+ * number without a unit means seconds.
  */
 final class Span implements ITypeConverter<Duration> {
   private static final Pattern FORM = Pattern.compile("([0-9]{1,6})(ms|s|m|h|d)?");
@@ -30,7 +31,8 @@ final class Span implements ITypeConverter<Duration> {
   }
 
   /**
-   * Reads how old: the same with a unit of seconds at least, for a slip would mean more records.
+   * Parses a record age. The unit (s, m, h or d) is mandatory, because a forgotten unit would purge
+   * more records than intended.
    */
   static final class Age implements ITypeConverter<Duration> {
     private static final Pattern WITH_UNIT = Pattern.compile("[0-9]+[smhd]");

@@ -4,7 +4,10 @@ import io.ssyncd.cli.response.StartStopResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code start}. */
+/**
+ * Implements {@code ssyncdctl start}, which starts replicating a farm, the xt_recent tables or the
+ * nftables maps.
+ */
 @Command(
     name = "start",
     description = {
@@ -45,7 +48,10 @@ final class StartCommand extends BaseCommand {
     return first ? "" : feed.kind() + " sync service is already running";
   }
 
-  /** A refusal has an old text of its own. */
+  /**
+   * Sends the request. If the daemon refuses a farm, also prints the legacy C++ tool's error line
+   * for scripts.
+   */
   private Answer ask(CliContext context) throws ControlException {
     try {
       return context.send(feed.request("start"));

@@ -8,17 +8,21 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Whether a daemon has just been started on this host and may not listen yet: scripts start it and
- * talk to it at once. One that runs for longer and does not listen is another's.
+ * Waits for a daemon process that has just started and may not be listening yet, because scripts
+ * often start the daemon and query it immediately. Older daemon processes are assumed to use a
+ * different socket and are ignored.
  */
 final class StartingDaemon {
-  /** For so long a daemon may take until it listens. */
+  /** The longest time that a new daemon may need to open its control socket. */
   static final Duration MOST = Duration.ofSeconds(10);
 
   private static final Duration POLL = Duration.ofMillis(50);
   private static final String MAIN = "io.ssyncd.daemon.Main";
 
-  /** Of {@code /proc/PID/stat}: when the process began, the 20th field after the name. */
+  /**
+   * The index of the process start time among the fields that follow the command name in {@code
+   * /proc/PID/stat}.
+   */
   private static final int BEGAN = 19;
 
   /** USER_HZ, the unit of times in /proc on every architecture that Java runs on. */
@@ -28,14 +32,20 @@ final class StartingDaemon {
   private final long until;
 
   /**
-   * @param most for how long a daemon that was started counts as such a one, and is waited for
+   * Starts the wait.
+   *
+   * @param most the maximum wait, and also the maximum age of a daemon process that counts as
+   *     starting
    */
   StartingDaemon(Duration most) {
     this.most = most;
     this.until = System.nanoTime() + most.toNanos();
   }
 
-  /** Waits a moment if there is one and its time is not over; false if there is none. */
+  /**
+   * Sleeps briefly and returns true if a daemon is starting. Returns false if no daemon is starting
+   * or the deadline has passed.
+   */
   boolean awaited() {
     if (System.nanoTime() - until >= 0 || !isAny()) {
       return false;
@@ -59,7 +69,7 @@ final class StartingDaemon {
         }
       }
     } catch (IOException | NumberFormatException e) {
-      return false; // without /proc nobody can tell
+      return false; // Without /proc, a starting daemon cannot be detected.
     }
     return false;
   }
@@ -75,7 +85,7 @@ final class StartingDaemon {
       String line = Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
       return line.contains("\0" + MAIN + "\0") || line.contains("/ssyncd\0");
     } catch (IOException | NumberFormatException e) {
-      return false; // it has ended, or is somebody else's
+      return false; // The process has exited, or its /proc entry is not readable by this user.
     }
   }
 }

@@ -9,7 +9,10 @@ import java.time.Instant;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code status}. */
+/**
+ * Implements {@code ssyncdctl status}, which shows whether the cluster is healthy and ready for a
+ * failover.
+ */
 @Command(
     name = "status",
     description = "Shows whether the cluster is healthy and ready for a failover.",
@@ -26,7 +29,7 @@ import picocli.CommandLine.Option;
 final class StatusCommand extends BaseCommand {
   private static final int MOST_ROWS = 10;
 
-  /** By then a member that was started has heard of a majority, if there is one. */
+  /** The time that a newly started member needs to contact a quorum, if a quorum is reachable. */
   private static final Duration TO_HEAR = Duration.ofSeconds(5);
 
   @Option(
@@ -55,8 +58,8 @@ final class StatusCommand extends BaseCommand {
   }
 
   /**
-   * The status; of a daemon that has just been started once it has heard the others, for until then
-   * it knows of no majority.
+   * Requests the status. Retries briefly if a newly started daemon reports no quorum, because that
+   * daemon may not have contacted the other members yet.
    */
   static Answer ask(CliContext context) throws ControlException {
     StartingDaemon starting = new StartingDaemon(TO_HEAR);
@@ -82,7 +85,7 @@ final class StatusCommand extends BaseCommand {
     return exit(e);
   }
 
-  /** Of {@code status} and {@code health}, where no status came. */
+  /** Returns the exit code of {@code status} and {@code health} for a failed status request. */
   static int exit(ControlException e) {
     return e.exit() == Exit.ABSENT ? Exit.NOT_RUNNING : Exit.UNKNOWN;
   }

@@ -14,9 +14,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 
-/** {@code status} for people, in 80 columns: the answers first, then what they are made of. */
+/**
+ * Formats the output of {@code ssyncdctl status} for 80 columns: first the summary, then the
+ * details.
+ */
 final class StatusText {
-  /** The track value with which ssyncd itself puts keepalived into FAULT. */
+  /** The track file value that ssyncd writes to force keepalived into the FAULT state. */
   private static final int TRACK_FAULT = -254;
 
   private static final int ADDRESS_WIDTH = 30;
@@ -109,7 +112,10 @@ final class StatusText {
     out.append(Prose.of(what + " ", " ".repeat(9), text));
   }
 
-  /** Prints nothing if no member is known to watch a VIP. */
+  /**
+   * Appends the line that names the VIP holder. The line is omitted if no member is known to
+   * monitor a VIP.
+   */
   private void vip(Keepalived keepalived) {
     String local = keepalived.vip();
     List<String> holders = new ArrayList<>();
@@ -133,7 +139,10 @@ final class StatusText {
     }
   }
 
-  /** With {@code gate = strict}, ssyncd keeps every standby in FAULT. That is not a fault. */
+  /**
+   * Describes why keepalived is in the FAULT state, or returns an empty string. With {@code gate =
+   * strict}, ssyncd deliberately keeps standbys in FAULT, which is not reported as an error.
+   */
   private static String fault(Keepalived keepalived) {
     if (keepalived.track() <= TRACK_FAULT) {
       return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy();
@@ -205,7 +214,10 @@ final class StatusText {
     out.append('\n').append(grid);
   }
 
-  /** Shows standby sync where it is paused, and its lag if {@code verbose}. */
+  /**
+   * Appends a line for each farm or table whose standby sync (writing replicated records to the
+   * local proxy or kernel) is paused. In verbose mode, appends the lag of all of them.
+   */
   private void materialise(boolean verbose) {
     for (StandbySync sink : status.standbySyncs()) {
       boolean paused = sink.isPaused();

@@ -4,7 +4,10 @@ import io.ssyncd.cli.response.StartStopResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code stop}. */
+/**
+ * Implements {@code ssyncdctl stop}, which stops replicating a farm, the xt_recent tables or the
+ * nftables maps.
+ */
 @Command(
     name = "stop",
     description = {

@@ -13,18 +13,22 @@ import java.util.Set;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
-/** A new zip file of texts, for its owner alone. */
+/**
+ * Writes the zip archive of {@code ssyncdctl support}. Only the file's owner can read the archive.
+ */
 final class SupportArchive implements AutoCloseable {
   private final ZipOutputStream out;
   private final Map<String, String> missing = new LinkedHashMap<>();
 
-  /** A text that may not be to be had. */
+  /** Supplies the content of one archive entry, and may fail. */
   interface Text {
     String get() throws IOException;
   }
 
   /**
-   * @throws IOException if the file exists, or cannot be made
+   * Creates the archive file.
+   *
+   * @throws IOException if the file already exists or cannot be created
    */
   SupportArchive(Path file) throws IOException {
     out =
@@ -38,7 +42,7 @@ final class SupportArchive implements AutoCloseable {
             StandardCharsets.UTF_8);
   }
 
-  /** Adds a text; or why there is none. */
+  /** Adds an entry. If the supplier fails, the entry contains the error message instead. */
   void add(String name, Text text) throws IOException {
     String found;
     try {
@@ -52,7 +56,7 @@ final class SupportArchive implements AutoCloseable {
     out.closeEntry();
   }
 
-  /** What could not be had, and why. */
+  /** Returns the error message of each entry that could not be collected, keyed by entry name. */
   Map<String, String> missing() {
     return missing;
   }

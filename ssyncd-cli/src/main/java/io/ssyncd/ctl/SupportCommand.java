@@ -35,7 +35,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code support}. What cannot be had is named in the archive, and so it works without a daemon.
+ * Implements {@code ssyncdctl support}, which builds an archive for a bug report. Collection
+ * failures are noted in the archive, so the command also works without a running daemon.
  */
 @Command(
     name = "support",
@@ -56,13 +57,17 @@ final class SupportCommand extends BaseCommand {
   private static final int METRICS_PATIENCE_MS = 10_000;
 
   /**
-   * How 1.0.0 introduces a record or a hook's output. Its lines stay in the log after an upgrade.
-   * Later releases mark such data with {@link Redaction#quote}, so their wording is free to change.
+   * Matches log lines of release 1.0.0 that contain a record or a hook's output, because such lines
+   * remain in the log after an upgrade. Later releases mark sensitive text with {@link
+   * Redaction#quote} instead.
    */
   private static final Pattern QUOTE_OF_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
 
-  /** Arguments of hooks may be tokens. */
+  /**
+   * Matches the arguments of a hook command, which are removed because they may contain access
+   * tokens.
+   */
   private static final Pattern ARGUMENTS =
       Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);
 
@@ -127,7 +132,10 @@ final class SupportCommand extends BaseCommand {
         new Answer(Exit.OK, result), json -> SupportCommand.text(new SupportResult(json)));
   }
 
-  /** Half an archive is none, and would be in the way of the next. */
+  /**
+   * Deletes a partly written archive, which would block the next attempt. Returns a sentence for
+   * the error message if the deletion fails.
+   */
   private static String dropped(Path target) {
     try {
       Files.deleteIfExists(target);
@@ -190,7 +198,7 @@ final class SupportCommand extends BaseCommand {
     }
   }
 
-  /** Redacts every string of the document in place. */
+  /** Removes sensitive text from every string of the JSON document, in place. */
   private static JsonNode withoutQuotes(JsonNode node) {
     if (node instanceof ObjectNode object) {
       object.properties().forEach(field -> field.setValue(withoutQuotes(field.getValue())));

@@ -9,7 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code switch}. */
+/** Implements {@code ssyncdctl switch}, which transfers leadership to or from the local member. */
 @Command(
     name = "switch",
     description = {
@@ -29,12 +29,12 @@ import picocli.CommandLine.Parameters;
       "Exit codes: 0 success; 75 no member can take over now."
     })
 final class SwitchCommand extends BaseCommand {
-  /** Which way. */
+  /** The role that the local member should take: master (leader) or backup (follower). */
   enum To {
     MASTER,
     BACKUP;
 
-    /** As it is typed, and offered by completion. */
+    /** Returns the lower-case name used on the command line and in shell completion. */
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT);

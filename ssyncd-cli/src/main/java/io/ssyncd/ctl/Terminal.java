@@ -3,19 +3,22 @@ package io.ssyncd.ctl;
 import java.util.Map;
 
 /**
- * Which of the tool's streams are a terminal, and what it can do. {@code bin/ssyncdctl} finds out:
- * Java could tell of input and output together only, and not the same way in all releases.
+ * Describes which standard streams are terminals. The {@code bin/ssyncdctl} script detects this,
+ * because Java cannot test each stream separately and behaves differently across releases.
  *
- * @param in whether a person types
- * @param out whether a person reads the answer
- * @param err whether a person reads what is said beside it
- * @param moves whether the cursor can be moved
+ * @param in whether standard input is a terminal
+ * @param out whether standard output is a terminal
+ * @param err whether standard error is a terminal
+ * @param moves whether the terminal can move the cursor
  */
 record Terminal(boolean in, boolean out, boolean err, boolean moves) {
-  /** Set by {@code bin/ssyncdctl}: the numbers of the streams that are a terminal. */
+  /**
+   * The system property in which {@code bin/ssyncdctl} lists the file descriptors (0, 1, 2) that
+   * are terminals.
+   */
   static final String PROPERTY = "ssyncd.terminal";
 
-  /** This process'. */
+  /** Returns the terminal capabilities of this process. */
   static Terminal own() {
     return of(System.getProperty(PROPERTY, ""), System.getenv());
   }

@@ -7,7 +7,7 @@ import java.time.Duration;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code top}. */
+/** Implements {@code ssyncdctl top}, a live view of replication rates, lag and record counts. */
 @Command(
     name = "top",
     description = {
@@ -76,7 +76,10 @@ final class TopCommand extends BaseCommand {
     return after.exit();
   }
 
-  /** On a terminal whose cursor cannot be moved: one look below the other, until interrupted. */
+  /**
+   * Prints one report after another until interrupted. Used on terminals that cannot move the
+   * cursor.
+   */
   private Integer again(CliContext context) throws ControlException, InterruptedException {
     Answer before = look(context);
     while (true) {

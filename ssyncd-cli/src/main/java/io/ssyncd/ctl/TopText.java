@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One look of {@code top}, in 80 columns and as many lines as there are: what does not fit is
- * counted, the largest comes first.
+ * Formats one screen of {@code ssyncdctl top} for 80 columns. The largest farms and backends come
+ * first, and rows that do not fit are replaced by a count.
  */
 final class TopText {
   private static final int MAX_MEMBERS = 5;
@@ -35,9 +35,9 @@ final class TopText {
   }
 
   /**
-   * The text.
+   * Formats one report.
    *
-   * @param lines it has at most, if that is 20 or more
+   * @param lines the maximum number of lines; a limit below 20 may be exceeded
    */
   static String of(TopResponse top, Rates rates, int lines) {
     TopText text = new TopText(top, rates);
@@ -148,7 +148,10 @@ final class TopText {
     return total;
   }
 
-  /** An nftables map holds packet marks where a farm has backend addresses. */
+  /**
+   * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
+   * packet marks (nftables maps) or both.
+   */
   private static String targetHeading(List<BackendCount> backends) {
     long marks = backends.stream().filter(backend -> backend.data().startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";

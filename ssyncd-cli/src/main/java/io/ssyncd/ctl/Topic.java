@@ -8,8 +8,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * What one wants to do, and the verbs for it: the order of the help. A new verb is a class, named
- * after it, and its name here.
+ * The groups of ssyncdctl commands, in the order of the help output. To add a command, name its
+ * class {@code <Name>Command} and list the class here.
  */
 enum Topic {
   SEE(
@@ -53,17 +53,16 @@ enum Topic {
     this.commands = List.of(commands);
   }
 
-  /** The heading. */
   String words() {
     return words;
   }
 
-  /** Its verbs, in the order of the help. */
+  /** Returns the names of this group's commands, in the order of the help output. */
   List<String> verbs() {
     return commands.stream().map(Topic::verb).toList();
   }
 
-  /** All verbs and the classes of their commands, in the order of the help. */
+  /** Maps each command name to its class, in the order of the help output. */
   static Map<String, Class<?>> all() {
     Map<String, Class<?>> all = new LinkedHashMap<>();
     for (Topic topic : values()) {
@@ -73,8 +72,9 @@ enum Topic {
   }
 
   /**
-   * The commands that a command line can be about: reading the annotations of all verbs takes
-   * longer than to ask the daemon. All of them where no verb is named, or help is wanted.
+   * Returns only the command classes that the arguments mention, because reading the annotations of
+   * all commands takes longer than the request itself. Returns all classes if the arguments name no
+   * command or ask for help.
    */
   static List<Class<?>> of(String... args) {
     Map<String, Class<?>> all = all();
@@ -90,7 +90,9 @@ enum Topic {
     return named.isEmpty() || help ? List.copyOf(all.values()) : named;
   }
 
-  /** {@code SnapshotCommand} is the command of {@code snapshot}. */
+  /**
+   * Derives the command name from the class name: {@code SnapshotCommand} gives {@code snapshot}.
+   */
   private static String verb(Class<?> command) {
     String name = command.getSimpleName();
     return name.substring(0, name.length() - SUFFIX.length()).toLowerCase(Locale.ROOT);

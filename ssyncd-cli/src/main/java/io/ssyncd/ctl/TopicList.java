@@ -9,11 +9,11 @@ import picocli.CommandLine.Help.TextTable;
 import picocli.CommandLine.IHelpSectionRenderer;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/** The verbs in the help, under what they are for. */
+/** Renders the command list in the help output, grouped under headings. */
 final class TopicList implements IHelpSectionRenderer {
   private static final int INDENT = 2;
 
-  /** Shows a command's verbs so. */
+  /** Replaces picocli's flat command list with the grouped list. */
   static void in(CommandLine line) {
     Map<String, IHelpSectionRenderer> sections = line.getHelpSectionMap();
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, unused -> "%n".formatted());

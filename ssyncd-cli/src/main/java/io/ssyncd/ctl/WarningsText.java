@@ -10,11 +10,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The warnings of {@code status} as text: one block and one piece of advice for each cause. */
+/**
+ * Formats the warnings of {@code ssyncdctl status}. Warnings with the same cause form one block
+ * with one line of advice.
+ */
 final class WarningsText {
   private WarningsText() {}
 
-  /** Returns the blocks after an empty line, or nothing if there are no warnings. */
+  /**
+   * Returns the formatted warnings preceded by a blank line, or an empty string if there are no
+   * warnings.
+   */
   static String of(List<WarningView> views) {
     if (views.isEmpty()) {
       return "";
@@ -24,7 +30,8 @@ final class WarningsText {
     for (WarningView each : views) {
       Warning warning = each.toWarning();
       warnings.add(warning);
-      // A later daemon may know more codes than this program. A 1.0.0 daemon sends no advice.
+      // Prefer the daemon's advice, because a newer daemon may know more warning codes. A 1.0.0
+      // daemon sends no advice.
       advice.putIfAbsent(warning, each.adviceOr(WarningCatalogue.adviceFor(warning)));
     }
     StringBuilder out = new StringBuilder("\n");

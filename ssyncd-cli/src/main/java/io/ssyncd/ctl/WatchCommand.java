@@ -12,7 +12,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code watch}. */
+/** Implements {@code ssyncdctl watch}, which prints record changes as they happen. */
 @Command(
     name = "watch",
     description = "Prints each record change as it happens, until interrupted.",
@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
       "admit a newer client."
     })
 final class WatchCommand extends BaseCommand {
-  /** What can happen. */
+  /** The types of change that {@code --op} can select. */
   enum Op {
     PUT,
     DELETE,
@@ -58,7 +58,7 @@ final class WatchCommand extends BaseCommand {
   @Option(names = "--count", paramLabel = "N", description = "Exit after N changes.")
   private long count;
 
-  /** Enough was seen: whoever streams has to be left. */
+  /** Thrown from the item callback to leave the response stream after {@code --count} changes. */
   private static final class Enough extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options that narrow down whose records are meant. */
+/**
+ * The {@code --kind} and {@code --scope} options, which limit a command to one record kind or to
+ * one farm, table or map.
+ */
 final class Who {
   @Option(
       names = "--kind",

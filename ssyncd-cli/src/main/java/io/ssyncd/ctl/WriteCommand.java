@@ -8,7 +8,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code write}. */
+/**
+ * Implements {@code ssyncdctl write}, which restores the replicated records into the local Pound
+ * and kernel.
+ */
 @Command(
     name = "write",
     description = {
@@ -68,7 +71,8 @@ final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (what.equals(KindWord.OrAll.ALL)) {
-      // The two that the daemon of any release has; `all` takes along what else this one has.
+      // Daemons of every release support these two kinds. The "all" flag makes newer daemons
+      // include their other kinds.
       kinds.add(KindWord.HTTP).add(KindWord.RECENT);
       request.put("all", true);
     } else {

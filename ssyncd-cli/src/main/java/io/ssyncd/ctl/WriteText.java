@@ -14,12 +14,12 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * {@code write} for people: the report, on standard error. Standard output has the old tool's line
- * alone, spelled as it always was because scripts compare it; so there is none on a terminal, nor
- * of a dry run, which the old tool did not know.
+ * Prints the result of {@code ssyncdctl write}. The report goes to standard error. Standard output
+ * gets only the legacy C++ tool's result lines, including their misspellings, because scripts
+ * compare them. Those lines are omitted on a terminal and for a dry run.
  */
 final class WriteText {
-  /** An age as long as this means that the time was never noted. */
+  /** An age above this threshold means that the timestamp was never recorded. */
   private static final Duration NEVER = Duration.ofDays(3650);
 
   private WriteText() {}
@@ -32,14 +32,17 @@ final class WriteText {
     report(report).forEach(context.err()::println);
   }
 
-  /** Returns the old tool's line for each kind. */
+  /** Returns the legacy C++ tool's success or failure line for each record kind. */
   static List<String> oldLines(WriteResponse report, ArrayNode kinds, int exit) {
     return written(report, kinds).stream()
         .map(kind -> line(kind, exit == Exit.OK || isComplete(report, kind)))
         .toList();
   }
 
-  /** What was asked for, and what else {@code all} was here. */
+  /**
+   * Returns the requested record kinds, plus any other kinds that the daemon included for {@code
+   * write all}.
+   */
   private static Set<String> written(WriteResponse report, ArrayNode kinds) {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
@@ -75,8 +78,8 @@ final class WriteText {
   }
 
   /**
-   * An error without a kind, such as a node that is behind, concerns all kinds. A 1.0.0 daemon
-   * attributes no error to a kind, so no kind is reported as written beside one that failed.
+   * Returns whether an error affects the record kind. An error that names no kind affects all
+   * kinds; a 1.0.0 daemon never names the kind.
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;
@@ -86,7 +89,7 @@ final class WriteText {
     return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
   }
 
-  /** As people say it; JSON has the milliseconds. */
+  /** Formats an age for people, such as "3 min 5 s ago". */
   private static String age(long ms) {
     Duration age = Duration.ofMillis(ms);
     if (age.compareTo(NEVER) > 0) {
@@ -152,7 +155,7 @@ final class WriteText {
     return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
   }
 
-  /** A report names some records of each verb, and counts all of them. */
+  /** Appends the sample changes of a dry run, followed by the number of changes not listed. */
   private static void planned(ScopeReport scope, List<String> lines) {
     List<String> planned = scope.planned();
     planned.forEach(each -> lines.add("  would " + Foreign.shown(each)));

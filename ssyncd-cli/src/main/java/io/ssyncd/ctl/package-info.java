@@ -1,5 +1,6 @@
 /**
- * The operator's tool: commands, their texts and JSON, exit codes.
+ * Implements ssyncdctl, the operator's tool: its commands, text and JSON output, and exit codes.
+ * Start with {@link Main}.
  *
  * <p>Startup time matters here. Only the named command's annotations are read, and JSON goes
  * through Jackson's streaming API, because creating an {@code ObjectMapper} takes as long as

@@ -6,13 +6,17 @@ import java.util.Collection;
 import java.util.function.Predicate;
 
 /**
- * The feeds whose local ends have to be opened anew, for the configuration says something else of
- * them or of all of their kind. What it says to the node itself is not among it.
+ * Selects the farms, tables and maps whose local connections must be reopened after a configuration
+ * reload. A connection is reopened if one of its own settings, or a setting for its whole record
+ * kind, has changed.
  *
- * @param keys that changed
+ * @param keys the configuration keys that changed
  */
 record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
-  /** Whether a sink is kept current, and whether there is a feed at all. */
+  /**
+   * Matches the {@code enabled} and standby sync settings, which the member applies without
+   * reopening connections.
+   */
   private static final String OF_THE_NODE = ".*\\.(materialise(-interval)?|enabled)";
 
   @Override

@@ -35,7 +35,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node, its control socket and its metrics, from start to end. */
+/**
+ * Runs one cluster member with its control sockets and metrics server, from startup to shutdown.
+ */
 final class Daemon {
   private static final Logger log = LoggerFactory.getLogger(Daemon.class);
 
@@ -66,18 +68,18 @@ final class Daemon {
     this.named = named;
   }
 
-  /** Lets {@link #run} come to its end. */
+  /** Makes {@link #run} shut down and return. Does not wait. */
   void end() {
     end.complete(Exit.OK);
   }
 
   /**
-   * Runs until somebody says quit, the process is told to end, or the node halts; but a node that
-   * halts or may not start because its disk is full is started again when there is room.
+   * Runs until a quit request, a termination signal or a fatal error. If the member stops or cannot
+   * start because the disk is full, waits for free space and starts the member again.
    *
    * @return the exit code
-   * @throws LogRefusedException if the node may not start
-   * @throws IOException if the control socket cannot be made
+   * @throws LogRefusedException if the Raft log refuses to start
+   * @throws IOException if the control socket cannot be created
    */
   int run() throws IOException, LogRefusedException, InterruptedException {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
@@ -107,7 +109,10 @@ final class Daemon {
     }
   }
 
-  /** Runs a node to its end; whether that was by itself, and its disk has little room. */
+  /**
+   * Runs the member until it stops. Returns true if the member stopped because of an error while
+   * disk space was low.
+   */
   private boolean haltsForRoom(DiskWait disk, Systemd systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process beside = null;
@@ -131,8 +136,8 @@ final class Daemon {
           takeNews(reload, sets);
         }
       }
-      // Only now: keepalived's process tracking must neither take a --check for a daemon that runs,
-      // nor believe what an earlier daemon left in the track file.
+      // Rename the process only after startup. Otherwise keepalived could mistake a --check run for
+      // a daemon, or trust a stale track file from the previous daemon.
       if (named) {
         ProcessName.set("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
@@ -157,7 +162,8 @@ final class Daemon {
       systemd.tell(NodeReport.of(node));
       CompletableFuture<String> halted = node.halted();
       Object unused = CompletableFuture.anyOf(end, halted).get();
-      // Now, not when all is closed: it may have room again by then.
+      // Check the disk before closing resources, because space may have been freed by the time they
+      // are closed.
       boolean low = disk.isLow();
       if (end.isDone() || !low) {
         systemd.stopping();
@@ -176,13 +182,18 @@ final class Daemon {
     }
   }
 
-  /** The configuration file was read again: the next node of this process is made of it. */
+  /**
+   * Stores the reloaded settings, so that a restart of the member within this process uses them.
+   */
   private void read(Settings next) {
     settings = next;
     files.exchange(next);
   }
 
-  /** Registers the file sets that exist now. A new file set, or a new path, needs a restart. */
+  /**
+   * Registers a reload callback for each configured file set. Adding a file set or changing its
+   * path needs a restart.
+   */
   private void takeNews(ReloadVerb reload, FilesPart sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
@@ -217,7 +228,7 @@ final class Daemon {
     return new Hooks(settings.hooks(), log.member(), log.cluster()).begin();
   }
 
-  /** At another place from now on. */
+  /** Restarts the metrics server on the currently configured address. */
   private synchronized void serveMetrics(
       SyncNode node, Hooks hooks, Legacy legacy, ServiceParts parts) throws IOException {
     closeMetrics();
@@ -269,9 +280,13 @@ final class Daemon {
     }
   }
 
-  /** Runs in the JVM's shutdown: the main thread has to end what it holds before the JVM goes. */
+  /**
+   * Runs as the shutdown hook, and delays the JVM's exit until the main thread has closed its
+   * resources.
+   */
   private void stopOnSignal(CompletableFuture<Void> stopped) {
-    // Also when somebody said quit a moment ago: a Pound that is let go of abruptly goes deaf.
+    // Wait even if a quit is already in progress, because Pound stops sending session events after
+    // an abrupt disconnect.
     end();
     stopped.join();
   }

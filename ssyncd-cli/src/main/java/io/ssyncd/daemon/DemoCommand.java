@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
-/** {@code ssyncd demo}. */
+/**
+ * Implements {@code ssyncd demo}, which demonstrates a failover with three members in one process.
+ */
 @Command(
     name = "demo",
     mixinStandardHelpOptions = true,

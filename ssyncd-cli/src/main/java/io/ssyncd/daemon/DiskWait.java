@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The time from the stop of a node whose disk is full to its next start: the daemon stays, and its
- * control socket says why the node takes no part.
+ * Waits for free disk space after a full disk has stopped the member. Meanwhile the process stays
+ * alive and reports the reason on the control socket.
  */
 final class DiskWait {
   private static final Logger log = LoggerFactory.getLogger(DiskWait.class);
@@ -25,7 +25,10 @@ final class DiskWait {
   private final Settings settings;
   private final FreeSpace space;
 
-  /** At the bound itself the next entries of the log would stop the node again. */
+  /**
+   * The free space needed for a restart. It is 25% above the minimum, so that the next log entries
+   * do not stop the member again.
+   */
   private final long enough;
 
   private volatile String why = "";
@@ -36,22 +39,27 @@ final class DiskWait {
     this.enough = space.leastBytes() + space.leastBytes() / 4;
   }
 
-  /** Whether lack of space is why a node may not start. */
+  /** Returns whether the free space is below the minimum that the member needs to start. */
   boolean isFull() {
     return free() < space.leastBytes();
   }
 
-  /** Whether it is why a node stopped a moment ago: others may have made some room meanwhile. */
+  /**
+   * Returns whether low disk space probably caused the member to stop. Uses the higher restart
+   * threshold, because some space may have been freed since.
+   */
   boolean isLow() {
     return free() < enough;
   }
 
-  /** What is waited for, in words. */
+  /** Returns the message that explains the wait to operators. */
   String why() {
     return why;
   }
 
-  /** Whether it has to wait still. */
+  /**
+   * Updates the status message and returns whether the free space is still too low for a restart.
+   */
   private boolean isDue() {
     long bytes = free();
     why =
@@ -62,7 +70,10 @@ final class DiskWait {
     return bytes < enough;
   }
 
-  /** What cannot be seen is no reason to wait: the next start says what is wrong. */
+  /**
+   * Returns {@code Long.MAX_VALUE} if the free space is unknown, so that the wait ends and the next
+   * start reports the real error.
+   */
   private long free() {
     try {
       return space.look().bytes();
@@ -73,10 +84,10 @@ final class DiskWait {
   }
 
   /**
-   * Waits for room.
+   * Blocks until enough disk space is free or the daemon is asked to stop.
    *
-   * @param end done when the daemon is to end instead; completed if somebody says quit
-   * @throws IOException if the control socket cannot be made
+   * @param end ends the wait when completed; a quit request completes this future
+   * @throws IOException if the control socket cannot be created
    */
   void await(CompletableFuture<Integer> end) throws IOException, InterruptedException {
     Waiting waiting =

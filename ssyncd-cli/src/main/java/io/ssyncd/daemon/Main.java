@@ -38,7 +38,10 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Where the process starts. */
+/**
+ * The entry point of the {@code ssyncd} daemon, which parses the command line and starts the
+ * member.
+ */
 @Command(
     name = "ssyncd",
     mixinStandardHelpOptions = true,
@@ -110,10 +113,11 @@ public final class Main implements Callable<Integer> {
 
   private Main() {}
 
-  /** Runs the daemon and exits with its code. */
+  /** Runs the daemon and terminates the JVM with the daemon's exit code. */
   public static void main(String[] args) {
     if (args.length > 0 && args[0].equals("demo") && System.getProperty("ssyncd.log") == null) {
-      // A story is told on the terminal, not a log; to be said before logging wakes up.
+      // Keep log lines out of the demo's output. The level must be set before logging is
+      // initialized.
       System.setProperty("ssyncd.log", "ERROR");
     }
     CommandLine line = commandLine();
@@ -125,12 +129,16 @@ public final class Main implements Callable<Integer> {
     System.exit(line.execute(args));
   }
 
-  /** The daemon's command line, for what tells of it as well: manual pages, completion. */
+  /**
+   * Returns the picocli model of the daemon's command line. Manual pages and shell completion are
+   * also generated from this model.
+   */
   public static CommandLine commandLine() {
     CommandLine line = new CommandLine(new Main());
     line.addSubcommand(new DemoCommand());
     line.addSubcommand(new TlsCommand());
-    line.setExpandAtFiles(false); // an error would show a file that @FILE names
+    line.setExpandAtFiles(
+        false); // Expanding @FILE arguments could expose a file's content in error messages.
     line.setParameterExceptionHandler(new Complaint());
     usage(line);
     line.getHelpSectionMap()
@@ -138,12 +146,17 @@ public final class Main implements Callable<Integer> {
     return line;
   }
 
-  /** The options that apply only in pair mode. */
+  /**
+   * Returns the options that apply only in pair mode (two members without a configuration file).
+   */
   public static List<OptionSpec> pairOptions(CommandSpec daemon) {
     return Objects.requireNonNull(daemon.mixins().get("pair")).options();
   }
 
-  /** The options that apply with a configuration file too. */
+  /**
+   * Returns the options that are not specific to pair mode (two members without a configuration
+   * file).
+   */
   public static List<OptionSpec> generalOptions(CommandSpec daemon) {
     List<OptionSpec> pair = pairOptions(daemon);
     return daemon.options().stream().filter(option -> !pair.contains(option)).toList();
@@ -210,8 +223,8 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Prints the result of {@code --check} for a valid file. Scripts may match the verdict line, so a
-   * check that could not run does not change it.
+   * Prints the result of {@code --check} for a valid configuration file. A host check that could
+   * not run does not change the result line, because scripts may match that line.
    */
   private static void report(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);
@@ -239,7 +252,8 @@ public final class Main implements Callable<Integer> {
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
     TrustedFiles files = TrustedFiles.forDaemon(settings, file);
-    // A pair without a file derives its addresses from this host's interfaces.
+    // Pair mode has no configuration file and takes its addresses from the host's interfaces, so
+    // the setup check is skipped.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : warnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
@@ -261,21 +275,23 @@ public final class Main implements Callable<Integer> {
   private static int refused(int exit, String why) {
     log().error("{}", why);
     if (Background.isDaemon()) {
-      say("ssyncd: " + why); // to who waits for the start
+      say(
+          "ssyncd: "
+              + why); // The parent process of "ssyncd -d" shows this message to the operator.
     }
     return exit;
   }
 
-  /** One line, whatever names of others are in it. */
+  /** Prints one line to standard error, escaping any control characters. */
   private static void say(String text) {
     System.err.println(Foreign.shown(text));
   }
 
   /**
-   * Whether systemd has to start the daemon again. At boot an address or a name can come after it;
-   * another daemon may end that has the directory or the control socket. Files fail in passing as
-   * well (a full disk, one that is read-only until it is checked), but for those that the JDK has a
-   * subclass for: missing, forbidden.
+   * Returns whether a start failure may be temporary, so that systemd should retry. At boot, an IP
+   * address or DNS may become available later, and another daemon may release the data directory or
+   * socket. File system errors such as a full or read-only disk count as temporary; a missing file
+   * or denied access does not.
    */
   private static boolean mayPass(@Nullable Throwable cause) {
     return cause instanceof BindException

@@ -15,16 +15,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The name by which {@code pgrep}, {@code killall} and {@code top} know the process.
+ * Sets the process name that {@code pgrep}, {@code killall} and {@code top} show.
  *
- * <p>The kernel calls a process after the program it executed: {@code java}. A thread may rename
- * its process by writing to {@code /proc/self/comm} (proc(5)); the kernel keeps the first 15 bytes.
+ * <p>The kernel names a process after its executable, here {@code java}. Writing to {@code
+ * /proc/self/comm} renames the process (see proc(5)); the kernel keeps the first 15 bytes.
  */
 public final class ProcessName {
   private static final Logger log = LoggerFactory.getLogger(ProcessName.class);
   private static final Path COMM = Path.of("/proc/self/comm");
 
-  /** TASK_COMM_LEN of the kernel, 16, less the NUL. */
+  /** The kernel's TASK_COMM_LEN (16) minus the terminating NUL. */
   static final int MAX_BYTES = 15;
 
   private static final Pattern RELEASE = Pattern.compile("([0-9]{1,4})\\.([0-9]{1,4})");
@@ -32,10 +32,9 @@ public final class ProcessName {
   private ProcessName() {}
 
   /**
-   * Renames this process. Where that is not possible (no /proc, a hardened container) the process
-   * keeps its name and goes on: only scripts that look for it by name notice.
+   * Renames this process. A failure, as in a container without /proc, is only logged.
    *
-   * @param name of 1 to {@value #MAX_BYTES} bytes
+   * @param name the new name, of 1 to {@value #MAX_BYTES} bytes
    */
   public static void set(String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
@@ -51,14 +50,15 @@ public final class ProcessName {
   }
 
   /**
-   * Until Linux 5.15 nobody is told of a name that was written to {@code /proc}, only of programs
-   * that begin: keepalived's process tracking never finds a daemon that was started after it. There
-   * a small process begins under that name, and ends with this one, however that ends.
+   * Starts a small child process with the daemon's name, so that keepalived's process tracking
+   * detects the daemon on Linux before 5.15. Those kernels report program starts, but not renames
+   * through {@code /proc}. The child exits whenever this process exits.
    *
-   * @param kernel its release, such as 5.10.0-28-amd64
-   * @param link of that name, which is made anew; nothing else there is touched
-   * @return that process, which ends when it is no longer referred to; null if none is needed, or
-   *     none could be started, which the log says
+   * @param kernel the kernel release, such as 5.10.0-28-amd64
+   * @param link the symbolic link to re-create and execute, whose file name becomes the process
+   *     name
+   * @return the child, which exits if the caller drops the reference; null if no child is needed or
+   *     the start failed, which is logged
    */
   static @Nullable Process beside(String kernel, Path link) {
     Matcher release = RELEASE.matcher(kernel);
@@ -67,10 +67,11 @@ public final class ProcessName {
     }
     try {
       if (Files.isSymbolicLink(link)) {
-        Files.delete(link); // wherever it leads, that is not run
+        Files.delete(link); // Never execute an existing link, because its target is untrusted.
       }
       Files.createSymbolicLink(link, Path.of("/bin/cat"));
-      // It reads from this process, which writes nothing.
+      // The cat process blocks on its input pipe, and exits when this process dies and the pipe
+      // closes.
       return new ProcessLauncher(List.of(link.toString()))
           .editEnvironment(Map::clear)
           .discardOutput()

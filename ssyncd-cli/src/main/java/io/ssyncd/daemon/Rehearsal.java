@@ -24,9 +24,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * Plays two members of a cluster with a stand-in for Pound each, over TLS, so that the JVM notes
- * which classes a daemon takes: {@code lib/archive.sh} makes the archive of them with which it
- * starts faster. What is not played is loaded from the jars as ever.
+ * Runs a two-member TLS cluster with simulated Pound proxies so that the JVM records which classes
+ * a daemon loads. {@code lib/archive.sh} uses this run to build the class data sharing (CDS)
+ * archive that speeds up the daemon's start. Other classes are still loaded from the jars.
  */
 final class Rehearsal {
   private static final String FARM = "shop";
@@ -44,9 +44,9 @@ final class Rehearsal {
   }
 
   /**
-   * Plays; exits with 1 if nobody came to lead.
+   * Runs the training cluster, and exits with 1 if no member becomes leader.
    *
-   * @param args a directory that is empty, and is left to who made it
+   * @param args the path of an empty working directory, which the caller must clean up
    */
   public static void main(String[] args) throws Exception {
     System.exit(new Rehearsal(Path.of(args[0])).play() ? Exit.OK : 1);
@@ -83,7 +83,8 @@ final class Rehearsal {
     Path own = Files.createDirectory(directory.resolve(member));
     Farm farm = Farm.ofSpec(FARM, "2x600");
     Path poundCfg = Files.writeString(own.resolve("pound.cfg"), PoundCfgWriter.write(farm));
-    // The stand-in is part of this process, which is older than the file.
+    // Backdate pound.cfg, because the simulated Pound runs in this process and would otherwise seem
+    // to have started before its configuration was written.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
     pounds.add(PoundStandIn.start(farm, own, PoundStandIn.Options.DEFAULT));
     String config =

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code reload}: reads the configuration file again, has each part take what is new to it, and
- * names the keys whose news nobody can take while the daemon runs. A file with an error changes
+ * Handles the {@code reload} request: rereads the configuration file, passes changed keys to the
+ * components that can apply them, and reports the keys that need a restart. An invalid file changes
  * nothing.
  */
 final class ReloadVerb implements Verb {
@@ -37,30 +37,35 @@ final class ReloadVerb implements Verb {
   private final @Nullable Path file;
   private final Map<Pattern, Part> parts = new LinkedHashMap<>();
 
-  /** What holds of each key in this process. */
+  /** The value of each configuration key that is currently in effect. */
   private final SortedMap<String, String> values;
 
-  /** Of these it is not known what holds: their part failed to take them. */
+  /**
+   * The keys whose last change could not be applied. Their effective value is unknown, so the next
+   * reload applies them again.
+   */
   private final SortedSet<String> failed = new TreeSet<>();
 
   private final Consumer<Settings> read;
 
-  /** Takes what is new. */
+  /** A component that can apply configuration changes while the daemon runs. */
   interface Part {
     /**
-     * Takes it.
+     * Applies changed settings.
      *
-     * @param next all that the file says
-     * @param changed the part's own keys that say something else than before
-     * @throws IOException if it cannot be had on this host
+     * @param next the complete new settings
+     * @param changed the changed keys that belong to this component
+     * @throws IOException if the settings cannot be applied on this host
      */
     void take(Settings next, SortedSet<String> changed) throws IOException;
   }
 
   /**
-   * @param file null if the daemon was started without one
-   * @param settings with which it was started
-   * @param read takes all that the file says, before the parts take theirs
+   * Creates the handler.
+   *
+   * @param file the configuration file, or null if the daemon was started without one
+   * @param settings the settings at startup
+   * @param read receives the complete new settings before any component does
    */
   ReloadVerb(@Nullable Path file, Settings settings, Consumer<Settings> read) {
     this.file = file;
@@ -69,9 +74,9 @@ final class ReloadVerb implements Verb {
   }
 
   /**
-   * Says who takes some keys; before the first request.
+   * Registers the component that applies certain keys. Must be called before the first request.
    *
-   * @param keys a regular expression
+   * @param keys a regular expression that matches the component's keys
    */
   ReloadVerb with(String keys, Part part) {
     parts.put(Pattern.compile(keys), part);
@@ -141,7 +146,10 @@ final class ReloadVerb implements Verb {
     return result;
   }
 
-  /** The keys of which something else holds than the file says, or may. */
+  /**
+   * Returns the keys whose new value differs from the value in effect, plus the keys that
+   * previously failed to apply.
+   */
   private SortedSet<String> changed(SortedMap<String, String> next) {
     SortedSet<String> changed = new TreeSet<>(values.keySet());
     changed.addAll(next.keySet());

@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * All that one node keeps beside its table; closed after it, and before the hooks. Of what has no
- * section in the configuration nothing is made.
+ * Holds a member's optional services, such as file sets and datasets. Only configured services are
+ * created. Must be closed after the member and before the hooks.
  */
 final class ServiceParts implements AutoCloseable {
   private final List<ClusterService> services;
@@ -35,7 +35,7 @@ final class ServiceParts implements AutoCloseable {
     }
   }
 
-  /** For the node. */
+  /** Returns the services to pass to the {@link SyncNode} constructor. */
   List<ClusterService> services() {
     return List.copyOf(services);
   }
@@ -44,7 +44,10 @@ final class ServiceParts implements AutoCloseable {
     return List.copyOf(parts);
   }
 
-  /** Also of those that are not configured, which say so. */
+  /**
+   * Returns the control handlers by command name. The handlers of an unconfigured service respond
+   * that the service is not configured.
+   */
   Map<String, Verb> verbs() {
     Map<String, Verb> verbs = new TreeMap<>(NoSets.verbs());
     verbs.putAll(NoData.verbs());
@@ -52,7 +55,7 @@ final class ServiceParts implements AutoCloseable {
     return verbs;
   }
 
-  /** What the status and its page have beside what the node itself tells, by field. */
+  /** Returns the extra sections that the services add to the status, keyed by JSON field name. */
   Map<String, Supplier<JsonNode>> overviews() {
     Map<String, Supplier<JsonNode>> overviews = new TreeMap<>();
     parts.forEach(part -> overviews.put(part.field(), part::overview));

@@ -8,7 +8,10 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
-/** The state machines beside the table that need only the settings: a new one is a line here. */
+/**
+ * The registry of additional replicated state machines, such as file sets, that can be created from
+ * the settings alone.
+ */
 public final class Services {
   private static final List<Function<Settings, Optional<ClusterService>>> ALL =
       new CopyOnWriteArrayList<>(
@@ -17,9 +20,10 @@ public final class Services {
   private Services() {}
 
   /**
-   * Adds one of a program that has the daemon in it; before that starts.
+   * Registers an additional service. A program that embeds the daemon must call this method before
+   * the daemon starts.
    *
-   * @param service makes it, unless the settings do without
+   * @param service creates the service, or returns empty if the settings do not enable the service
    */
   public static void add(Function<Settings, Optional<ClusterService>> service) {
     ALL.add(service);

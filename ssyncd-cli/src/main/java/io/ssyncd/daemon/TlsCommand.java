@@ -19,7 +19,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code ssyncd tls}: certificates for members, for those who have no authority of their own. */
+/**
+ * Implements {@code ssyncd tls}, which creates member certificates for operators who have no
+ * certificate authority of their own.
+ */
 @Command(
     name = "tls",
     mixinStandardHelpOptions = true,
@@ -52,7 +55,7 @@ final class TlsCommand implements Callable<Integer> {
         Objects.requireNonNull(spec).commandLine(), "Specify a subcommand: init or member.");
   }
 
-  /** {@code ssyncd tls init}. */
+  /** Implements {@code ssyncd tls init}, which creates a CA and the first member certificates. */
   @Command(
       name = "init",
       mixinStandardHelpOptions = true,
@@ -107,7 +110,10 @@ final class TlsCommand implements Callable<Integer> {
     }
   }
 
-  /** {@code ssyncd tls member}. */
+  /**
+   * Implements {@code ssyncd tls member}, which issues or renews member certificates with an
+   * existing CA.
+   */
   @Command(
       name = "member",
       mixinStandardHelpOptions = true,
@@ -179,7 +185,7 @@ final class TlsCommand implements Callable<Integer> {
     }
   }
 
-  /** Flushes each line, because the step that follows it takes seconds. */
+  /** Prints a progress line and flushes it, because the following key generation takes seconds. */
   private static void progress(CommandLine line, String step) {
     line.getErr().println(step);
     line.getErr().flush();

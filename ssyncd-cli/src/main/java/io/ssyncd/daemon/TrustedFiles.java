@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files that the daemon runs or believes, and who else could change them. They work all the
- * same; a warning names the cure until it is done. Thread-safe.
+ * Warns when other users could modify a file that the daemon executes or trusts. The daemon still
+ * uses such files, and the warning stays until the permissions are fixed. Thread-safe.
  */
 final class TrustedFiles implements StatusPart {
   private static final Duration LOOK_EVERY = Duration.ofSeconds(10);
@@ -65,17 +65,20 @@ final class TrustedFiles implements StatusPart {
     this.found = look(ownedByDaemon);
   }
 
-  /** The configuration file; null if there is none. */
+  /** Returns the configuration file, or null if there is none. */
   @Nullable Path configuration() {
     return config;
   }
 
-  /** Others are believed from now on. */
+  /** Makes later scans check the files named in the new settings. */
   void exchange(Settings next) {
     settings = next;
   }
 
-  /** What was found last; a disk that hangs holds nobody who asks. */
+  /**
+   * Returns the result of the last scan. Rescans run in the background, so that a hung disk cannot
+   * block the caller.
+   */
   @Override
   public List<Warning> warnings() {
     boolean due = System.nanoTime() - lookedNanos >= LOOK_EVERY.toNanos();
@@ -98,7 +101,7 @@ final class TrustedFiles implements StatusPart {
     looking.set(false);
   }
 
-  /** One warning for each file or directory that others can change. */
+  /** Returns one warning for each file or directory that other users can modify. */
   private List<Warning> look(Path... owned) {
     Map<String, List<String>> ways = new TreeMap<>();
     files()
@@ -120,7 +123,9 @@ final class TrustedFiles implements StatusPart {
     return warnings;
   }
 
-  /** Paths, or their texts, by what the configuration calls them. */
+  /**
+   * Returns the paths to check, as {@code Path} or {@code String} values, keyed by setting name.
+   */
   private Map<String, Object> files() {
     Map<String, Object> files = new TreeMap<>();
     if (config != null) {
@@ -153,7 +158,10 @@ final class TrustedFiles implements StatusPart {
     fifo.ifPresent(file -> made(files, "promotion.notify-fifo", file));
   }
 
-  /** One that comes and goes: whoever can write to its directory can be the first to make it. */
+  /**
+   * Adds a file that is created at run time, and its directory, because any user who can write to
+   * the directory could create the file first.
+   */
   private static void made(Map<String, Object> files, String name, Path file) {
     files.put(name, file);
     files.put("the directory of " + name, file.resolveSibling(""));

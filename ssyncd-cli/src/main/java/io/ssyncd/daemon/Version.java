@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import picocli.CommandLine.IVersionProvider;
 
-/** The version of this build, from its jar. */
+/** Supplies the text for {@code --version} from the jar's manifest. */
 public final class Version implements IVersionProvider {
   @Override
   public String[] getVersion() {

@@ -7,14 +7,14 @@ import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.SyncNode;
 import java.util.List;
 
-/** Puts a node together from its settings. */
+/** Builds a {@link SyncNode} and its Raft log from the daemon's settings. */
 final class Wiring {
   private Wiring() {}
 
   /**
-   * A node that does not run yet.
+   * Creates a member without starting it.
    *
-   * @param services what it keeps beside its table
+   * @param services additional replicated services, such as file sets
    */
   static SyncNode node(Settings settings, List<ClusterService> services) {
     return new SyncNode(

@@ -1,4 +1,7 @@
-/** The daemon: configuration, control socket, metrics. */
+/**
+ * Starts the {@code ssyncd} process and connects the configuration, the cluster member, the control
+ * socket and the metrics server. Start with {@link Main}, then read {@link Daemon}.
+ */
 @NullMarked
 package io.ssyncd.daemon;
 

@@ -32,8 +32,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The story of the product in half a minute: three balancers, traffic, the master dies, and its
- * sessions are in the Pound of the next one.
+ * Demonstrates a failover in half a minute. It starts three balancers, generates traffic, kills the
+ * leader, and checks that the sticky sessions are in the new leader's Pound.
  */
 public final class Demo {
   private static final String FARM = "shop";
@@ -44,15 +44,15 @@ public final class Demo {
 
   private final PrintStream out;
 
-  /** A demo that tells its story to {@code out}. */
+  /** Creates a demo that prints its progress to {@code out}. */
   public Demo(PrintStream out) {
     this.out = out;
   }
 
   /**
-   * Runs for at most 30 s and cleans up behind itself.
+   * Runs the demo for at most 30 s and deletes its temporary files.
    *
-   * @return 0 if every acknowledged session was kept, 1 if not
+   * @return 0 if every committed session survived the failover, otherwise 1
    */
   public int run() throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory("ssyncd-demo");
@@ -76,8 +76,8 @@ public final class Demo {
     Farm farm = Farm.ofSpec(FARM, "3x600,2x600/2x600");
     Path poundCfg = directory.resolve("shop.cfg");
     Files.writeString(poundCfg, PoundCfgWriter.write(farm));
-    // A Pound reads its file when it starts, and a newer file is not written by. These Pounds are
-    // part of this process, which is older than the file.
+    // ssyncd does not rely on a pound.cfg that is newer than the Pound process. The simulated
+    // Pounds run in this JVM, which started before the file was written, so backdate the file.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
     SortedMap<String, LogConfig.MemberAddress> members = members();
     for (String name : members.keySet()) {
@@ -117,8 +117,8 @@ public final class Demo {
 
   private int killAndCompare(DemoNode master, List<DemoNode> nodes) throws InterruptedException {
     List<DemoNode> others = nodes.stream().filter(node -> node != master).toList();
-    // One session is the link's own, long past its time: it tells a Pound that listens from a deaf
-    // one.
+    // Exclude the long-expired canary session, which ssyncd writes to check that Pound sends
+    // session events.
     List<Session> atDeath =
         master.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();
@@ -156,7 +156,7 @@ public final class Demo {
     return lost == 0 ? 0 : 1;
   }
 
-  /** A session as {@link Session#line} writes one. */
+  /** Formats a session in the same way as {@link Session#line}. */
   private static String line(HttpSession session) {
     return session.key().listener()
         + " "

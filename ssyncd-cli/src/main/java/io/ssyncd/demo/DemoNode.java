@@ -22,7 +22,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 
-/** A balancer of the demo: a node with a Pound of its own. */
+/** One balancer in the demo: a cluster member with its own simulated Pound. */
 final class DemoNode implements AutoCloseable {
   private final String name;
   private final PoundStandIn pound;
@@ -36,7 +36,7 @@ final class DemoNode implements AutoCloseable {
     this.node = node;
   }
 
-  /** Starts the Pound, and the node beside it. */
+  /** Starts a simulated Pound and the cluster member that replicates its sessions. */
   static DemoNode start(
       String name,
       SortedMap<String, LogConfig.MemberAddress> members,
@@ -106,7 +106,7 @@ final class DemoNode implements AutoCloseable {
     return node.table().count(Kind.HTTP);
   }
 
-  /** Dies as a machine does: says nothing to anybody. */
+  /** Simulates a host crash: stops the Raft log and Pound without notifying the other members. */
   void die() {
     log.abort();
     pound.close();

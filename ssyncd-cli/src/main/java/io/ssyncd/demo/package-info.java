@@ -1,4 +1,7 @@
-/** Three nodes in one process, each with a Pound of its own, and the death of the leader. */
+/**
+ * A failover demo that runs three members in one process, each with a simulated Pound, and kills
+ * the leader. Start with {@link Demo}.
+ */
 @NullMarked
 package io.ssyncd.demo;
 

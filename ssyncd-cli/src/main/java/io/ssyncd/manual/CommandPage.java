@@ -12,11 +12,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/** What a command says of itself, as parts of a manual page. */
+/** Renders a command's picocli help as parts of a man page. */
 final class CommandPage {
   private static final String EXAMPLE_INDENT = "  ";
 
-  /** Of 80 columns, man takes so many before an example, and keeps two behind it. */
+  /**
+   * Columns available for an example. On an 80-column terminal, man indents by 14 and leaves a
+   * right margin of 2.
+   */
   static final int EXAMPLE_WIDTH = 80 - 14 - 2;
 
   private static final Pattern COMMENTED = Pattern.compile("(.*?\\S) {2,}(\\S.*)");
@@ -27,7 +30,7 @@ final class CommandPage {
     this.page = page;
   }
 
-  /** The options that every subcommand takes as well. */
+  /** Appends the options that all subcommands inherit. */
   CommandPage globalOptions(CommandSpec command) {
     return options(command.options());
   }
@@ -37,7 +40,10 @@ final class CommandPage {
     return this;
   }
 
-  /** A verb: how it is called, what it does, its own options, examples; then its subcommands. */
+  /**
+   * Appends a command's synopsis, description, options and examples. For a command group, appends
+   * each subcommand instead.
+   */
   CommandPage verb(CommandLine line) {
     CommandSpec command = line.getCommandSpec();
     if (!line.getSubcommands().isEmpty()) {
@@ -58,7 +64,7 @@ final class CommandPage {
     return this;
   }
 
-  /** Examples and what else stands under a command's help. */
+  /** Appends the footer of a command's help, which contains the examples. */
   CommandPage footer(CommandSpec command) {
     List<String> verbatim = new ArrayList<>();
     StringBuilder text = new StringBuilder();
@@ -85,7 +91,7 @@ final class CommandPage {
     return this;
   }
 
-  /** What an example is for stands above it where both do not fit into a line. */
+  /** Moves an example's trailing explanation to a comment line above it if the line is too wide. */
   private static List<String> example(String line) {
     Matcher both = COMMENTED.matcher(line);
     return line.length() > EXAMPLE_WIDTH && both.matches()
@@ -114,7 +120,7 @@ final class CommandPage {
     return own;
   }
 
-  /** Without the options that all verbs have. */
+  /** Returns a command's usage line, without the global options. */
   static String synopsis(CommandSpec command) {
     StringBuilder out = new StringBuilder(command.qualifiedName());
     for (ArgSpec argument : own(command)) {
@@ -147,12 +153,15 @@ final class CommandPage {
     return text.replace("${DEFAULT-VALUE}", fallback == null ? "" : usual(fallback));
   }
 
-  /** {@code ${env:NAME:-usual}} is what somebody chose who built this; the page says the usual. */
+  /**
+   * Reduces {@code ${env:NAME:-value}} to {@code value}, so that the page does not depend on the
+   * build environment.
+   */
   private static String usual(String fallback) {
     return fallback.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
   }
 
-  /** Verbs by name, for those that order them otherwise than the command does. */
+  /** Returns the subcommands indexed by name, for callers that list them in a different order. */
   static Map<String, CommandLine> byName(CommandLine line) {
     return line.getSubcommands().entrySet().stream()
         .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));

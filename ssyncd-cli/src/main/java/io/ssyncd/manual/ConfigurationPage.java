@@ -9,7 +9,7 @@ import java.util.List;
 
 /** Generates docs/reference/configuration.md, and holds the text it shares with ssyncd.conf(5). */
 public final class ConfigurationPage {
-  /** Regenerates the page when run in the top directory of the repository. */
+  /** Shell command that regenerates the configuration reference when run in the repository root. */
   static final String COMMAND =
       "mvn -q package -Dmaven.test.skip -Dssyncd.lint.skip -Dssyncd.packages.skip -pl ssyncd-cli"
           + " -am && java -cp 'ssyncd-cli/target/ssyncd/lib/*' io.ssyncd.manual.ConfigurationPage"
@@ -55,7 +55,7 @@ public final class ConfigurationPage {
 
   private ConfigurationPage() {}
 
-  /** Writes the page to the file that the only argument names. */
+  /** Writes the configuration reference to the file given as the only argument. */
   public static void main(String[] args) throws IOException {
     if (args.length != 1) {
       throw new IllegalArgumentException("Usage: " + COMMAND);

@@ -15,7 +15,7 @@ import java.util.Map;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 
-/** Writes the manual pages and the completions below a {@code share} directory. */
+/** Writes the man pages and shell completions into a {@code share} directory. */
 public final class Manual {
   private static final List<String> ENVIRONMENT =
       List.of(
@@ -36,7 +36,10 @@ public final class Manual {
     this.date = date;
   }
 
-  /** Takes the directory, and when this version was made: the same build comes out the same. */
+  /**
+   * Takes two arguments: the output directory and the build timestamp. A fixed timestamp makes the
+   * output reproducible.
+   */
   public static void main(String[] args) throws IOException {
     LocalDate day = LocalDate.ofInstant(Instant.parse(args[1]), ZoneOffset.UTC);
     for (Map.Entry<String, String> file : new Manual(day.toString()).files().entrySet()) {
@@ -46,7 +49,7 @@ public final class Manual {
     }
   }
 
-  /** All files by their paths below {@code share}. */
+  /** Returns the content of each generated file, indexed by its path relative to {@code share}. */
   Map<String, String> files() {
     CommandLine tool = io.ssyncd.ctl.Main.commandLine();
     CommandLine daemon = io.ssyncd.daemon.Main.commandLine();
@@ -56,7 +59,7 @@ public final class Manual {
     files.put("man/man5/ssyncd.conf.5", settings());
     for (CommandLine each : List.of(tool, daemon)) {
       String name = each.getCommandName();
-      // It is sourced: nothing runs it by its first line.
+      // Remove the shebang line, because the completion script is sourced and never executed.
       String bash = AutoComplete.bash(name, each).replaceFirst("^#!.*\n", "");
       files.put("bash-completion/completions/" + name, bash);
       files.put("zsh/site-functions/_" + name, ZshCompletion.of(each));

@@ -2,47 +2,49 @@ package io.ssyncd.manual;
 
 import java.util.List;
 
-/** Writes a page for man(1), in the macros of man(7). */
+/** Builds a man page with the troff macros of man(7). */
 final class Troff {
   private final StringBuilder out = new StringBuilder();
 
   /**
-   * A page.
+   * Starts a man page with its title line.
    *
-   * @param date of the build, year-month-day
+   * @param date the build date, as YYYY-MM-DD
    */
   Troff(String name, int section, String date, String version) {
     macro("TH", name.toUpperCase(java.util.Locale.ROOT), Integer.toString(section), date, version);
   }
 
-  /** A heading. */
+  /** Appends a section heading. */
   Troff section(String title) {
     return macro("SH", title);
   }
 
-  /** A heading below a heading. */
+  /** Appends a subsection heading. */
   Troff subsection(String title) {
     return macro("SS", title);
   }
 
-  /** A paragraph; nothing if there is no text. */
+  /** Appends a paragraph, unless the text is blank. */
   Troff paragraph(String text) {
     return text.isBlank() ? this : macro("PP").text(text);
   }
 
-  /** A term in bold, and after it what it means, indented. */
+  /** Appends a bold term. The text appended next becomes its indented definition. */
   Troff term(String term) {
     macro("TP");
     out.append("\\fB").append(escaped(term)).append("\\fR\n");
     return this;
   }
 
-  /** A paragraph that is indented as the one before. */
+  /**
+   * Appends a paragraph with the same indentation as the previous one, unless the text is blank.
+   */
   Troff continued(String text) {
     return text.isBlank() ? this : macro("IP").text(text);
   }
 
-  /** Lines as they are. */
+  /** Appends the lines as a preformatted example block. */
   Troff verbatim(List<String> lines) {
     macro("IP").macro("EX");
     for (String line : lines) {
@@ -51,7 +53,7 @@ final class Troff {
     return macro("EE");
   }
 
-  /** Text that goes on in the same paragraph. */
+  /** Appends text to the current paragraph. */
   Troff text(String text) {
     String escaped = escaped(text);
     boolean control = escaped.startsWith(".") || escaped.startsWith("'");

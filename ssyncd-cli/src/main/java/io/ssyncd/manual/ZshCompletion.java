@@ -9,7 +9,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/** A command's completion for zsh: a function a command, which says what each word is for. */
+/**
+ * Generates a zsh completion script, with one shell function per command and a description for each
+ * option and subcommand.
+ */
 final class ZshCompletion {
   private final StringBuilder out = new StringBuilder();
 
@@ -89,7 +92,10 @@ final class ZshCompletion {
     out.append(" \\\n    ").append(quoted(spec));
   }
 
-  /** What a word can be: one of some, or a file; else nothing is offered. */
+  /**
+   * Returns the zsh action that completes an argument: a list of choices, a file, a directory, or
+   * nothing.
+   */
   private static String action(ArgSpec argument) {
     String label = argument.paramLabel();
     if (label.matches("[a-z]+(\\|[a-z]+)+")) {

@@ -1,6 +1,6 @@
 /**
- * Manual pages and completion for shells, made by the build from the commands and settings
- * themselves: what they say cannot differ from what the programs do.
+ * Generates man pages and shell completions at build time from the command and setting definitions,
+ * so that they always match the programs. Start with {@link Manual}.
  */
 @NullMarked
 package io.ssyncd.manual;

@@ -4,15 +4,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The section {@code data} of a member.
+ * The {@code data} section of a member's configuration.
  *
- * @param port where it answers other members, at the address of its log
- * @param every how often the leader looks whether a set has changed, and takes a generation if so
- * @param keep which generations stay
- * @param away for how long the base of a member that does not answer is kept
- * @param minFreePercent below so much free space old generations go, and no new ones come
- * @param bytesPerSecond what this member pulls at most, of all sets together; 0 for no limit
- * @param streams how many parts it pulls at once, of all sets together
+ * @param port the port for dataset transfers, on the same address as Raft
+ * @param every how often the leader takes a snapshot if a dataset has changed
+ * @param keep which snapshots are retained
+ * @param away how long the incremental base snapshot of an unreachable member is retained
+ * @param minFreePercent below this share of free space, old snapshots are deleted and no new ones
+ *     are added
+ * @param bytesPerSecond the rate limit for pulling all datasets together; 0 for no limit
+ * @param streams the number of concurrent transfer streams for all datasets together
  */
 public record DataConfig(
     int port,
@@ -23,7 +24,7 @@ public record DataConfig(
     long bytesPerSecond,
     int streams,
     List<Dataset> sets) {
-  /** The bound of {@link #streams}. */
+  /** The maximum value of {@link #streams}. */
   public static final int MOST_STREAMS = 8;
 
   public DataConfig {

@@ -6,100 +6,128 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One set on this host's disk. Used by one thread.
+ * Manages one dataset on the local disk. Used by one thread.
  *
- * <pre>
- * copy --prepare--> --goLive--> live --takeDown--> (a last snapshot) --shelve--> copy
- * </pre>
+ * <p>A replica becomes live through {@link #prepare} and {@link #goLive}. A live dataset becomes a
+ * replica through {@link #takeDown}, a last snapshot, and {@link #shelve}.
  *
- * <p>The process may die between any two commands: after {@link #recover} the generation that was
- * whole still is, or a later one. What is in the way is never destroyed but set aside, under a name
- * with the {@code epoch} that the call was given.
+ * <p>The process may crash between any two commands. After {@link #recover}, the last complete
+ * generation, or a later one, is still complete. Conflicting data is never destroyed; it becomes a
+ * preserved copy whose name contains the {@code epoch} argument.
  */
 public interface DataDriver {
   /**
-   * A turn or a request begins. Until the next, the driver may rely on what it has listed a moment
-   * ago, if it has changed nothing since; before the first, it looks each time.
+   * Marks the start of a replication cycle or request. Until the next call, the driver may briefly
+   * cache listings, as long as it changes nothing. Before the first call, it caches nothing.
    */
   default void beginStep() {}
 
-  /** Fails, with the reason, if this host cannot keep the set. Only looks. */
+  /**
+   * Throws an exception with the reason if this host cannot hold the dataset. Changes nothing on
+   * disk.
+   */
   void check() throws IOException;
 
-  /** Makes the place for copies, and finishes or undoes what was interrupted. */
+  /**
+   * Creates the location for replicas if needed, and completes or undoes interrupted operations.
+   */
   void recover(long epoch) throws IOException;
 
   /**
-   * The guid or uuid of what is at the live place, or on its way there or back; null if nothing.
+   * Returns the GUID or UUID of the dataset at the live location, or of the one being moved to or
+   * from there. Returns null if there is none.
    */
   @Nullable String liveId() throws IOException;
 
-  /** Ours, of the copy or the live set, oldest first. */
+  /** Returns the snapshots that ssyncd manages in the replica or the live dataset, oldest first. */
   List<Snapshot> snapshots() throws IOException;
 
-  /** What is at the live place is the set from now on, whatever copy there is; returns its id. */
+  /**
+   * Makes the data at the live location the replicated dataset, superseding any existing replica.
+   * Returns the dataset's ID.
+   */
   String adopt(long epoch) throws IOException;
 
-  /** A cheap look at the live set, which may be some seconds late. */
+  /**
+   * Cheaply checks whether the live dataset may have changed since a snapshot. The result may lag
+   * by a few seconds.
+   */
   boolean mayHaveChanged(GenerationName since) throws IOException;
 
   /**
-   * Takes a snapshot of the live set, be it taken down.
+   * Takes a snapshot of the live dataset, even if it has been taken offline.
    *
-   * @return about how many bytes it differs by from {@code base}; 0 only if it is the same
+   * @return the approximate number of bytes changed since {@code base}; 0 only if nothing changed
    */
   long snapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
 
   /**
-   * Takes the live set out of programs' reach, or aside if it cannot be this set; {@link
-   * DataException.Reason#BUSY} if it is in use.
+   * Makes the live dataset inaccessible to applications. Unrelated data at the live location
+   * becomes a preserved copy. Fails with {@link DataException.Reason#BUSY} if the dataset is in
+   * use.
    */
   void takeDown(long epoch) throws IOException;
 
-  /** What was taken down becomes the copy. Its newest snapshot must hold all of it. */
+  /**
+   * Turns the dataset that was taken offline into the replica. Its newest snapshot must contain all
+   * of its data.
+   */
   void shelve(long epoch) throws IOException;
 
   /**
-   * Sets aside all of the copy that came after a generation.
+   * Rewinds the replica to a generation, and moves all later data into a preserved copy.
    *
-   * @param to null for the whole copy
+   * @param to null to move the entire replica
    */
   void rewind(@Nullable GenerationName to, long epoch) throws IOException;
 
-  /** Readies the copy's newest snapshot to go live; returns what {@link #liveId} will be. */
+  /**
+   * Prepares the replica's newest snapshot to become the live dataset. Returns the future value of
+   * {@link #liveId}.
+   */
   String prepare(GenerationName newest, long epoch) throws IOException;
 
-  /** Brings what was prepared or taken down to the live place, and sees that it is there. */
+  /**
+   * Moves the prepared or offline dataset to the live location, and verifies that it is accessible
+   * there.
+   */
   void goLive(long epoch) throws IOException;
 
-  /** A generation that is whole here, for another member. */
+  /**
+   * Returns an offer from which another member can pull a generation that is complete on this disk.
+   */
   Offer offer(GenerationName name) throws IOException;
 
-  /** Brings the copy to the generation that another member offers. */
+  /** Updates the replica to the generation that another member offers. */
   void pull(GenerationName name, Offer from, long epoch) throws IOException;
 
   /**
    * Destroys superseded generations, or the snapshot that {@link #snapshot} has just found equal to
-   * its base. Any other snapshot is set aside. Those that something set aside needs are kept.
+   * its base. Any other listed snapshot becomes a preserved copy. Snapshots that a preserved copy
+   * depends on are kept.
    *
-   * @param bases of other members: where the file system can, differences to them remain possible
+   * @param bases the incremental bases of other members; they stay usable as bookmarks if the file
+   *     system supports that
    */
   void prune(Set<GenerationName> gone, Set<GenerationName> bases) throws IOException;
 
-  /** What else there is to know of the disk. */
+  /** Returns the free space, the preserved copies and the problems that affect this dataset. */
   Facts facts() throws IOException;
 
-  /** Destroys one of {@link Facts#aside}; returns all its datasets, snapshots and subvolumes. */
+  /**
+   * Destroys one of the {@link Facts#aside}, and returns the names of its datasets, snapshots and
+   * subvolumes.
+   */
   List<String> drop(String aside, boolean dryRun) throws IOException;
 
   /**
-   * The state of the disk.
+   * The state of a dataset's disk.
    *
-   * @param aside names in {@link Dataset#copies}
-   * @param unreplicated the subvolumes and mount points below the live set, whose contents no
-   *     snapshot has; without those in {@link Dataset#unreplicated}
-   * @param bookmarks whether differences can start at a snapshot that was destroyed
-   * @param strays the paths whose files {@link #goLive} would set aside
+   * @param aside the names of the preserved copies in {@link Dataset#copies}
+   * @param unreplicated the subvolumes and mount points below the live dataset, which snapshots do
+   *     not include; omits those in {@link Dataset#unreplicated}
+   * @param bookmarks whether an incremental transfer can start at a destroyed snapshot
+   * @param strays the paths whose files {@link #goLive} would move into a preserved copy
    * @param obstacles the reasons why {@link #goLive} would fail
    */
   record Facts(
@@ -110,7 +138,7 @@ public interface DataDriver {
       boolean bookmarks,
       List<String> strays,
       List<String> obstacles) {
-    /** Before the first look. */
+    /** The status before the disk is first inspected. */
     public static final Facts UNKNOWN =
         new Facts(-1, 0, List.of(), List.of(), /* bookmarks= */ false, List.of(), List.of());
   }

@@ -3,38 +3,38 @@ package io.ssyncd.data;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 
-/** A failure whose kind decides what is done next. */
+/** A failed dataset operation. Its {@link Reason} determines how the caller reacts. */
 public final class DataException extends IOException {
   private static final long serialVersionUID = 1;
 
-  /** The kinds. */
+  /** The category of a failure. */
   public enum Reason {
-    /** It would be wrong to do; trying again is of no use. */
+    /** The operation is not allowed, so retrying will not help. */
     REFUSED,
-    /** No space is left. */
+    /** The disk is full. */
     FULL,
-    /** A program has the set in use. */
+    /** A process is using the dataset. */
     BUSY,
-    /** A difference does not fit what is here. */
+    /** An incremental stream does not match the local base snapshot. */
     BASE_DIFFERS,
-    /** Any other. */
+    /** Any other failure. */
     FAILED
   }
 
   private final Reason reason;
 
-  /** With words for an operator. */
+  /** Creates an exception whose message is shown to operators. */
   public DataException(Reason reason, String message) {
     super(message);
     this.reason = reason;
   }
 
-  /** One of {@link Reason#REFUSED}. */
+  /** Creates an exception with the reason {@link Reason#REFUSED}. */
   public static DataException refused(String message) {
     return new DataException(Reason.REFUSED, message);
   }
 
-  /** The kind of any failure. */
+  /** Classifies any exception. Unrecognised exceptions count as {@link Reason#FAILED}. */
   public static Reason reasonOf(Exception failure) {
     if (failure instanceof FileSystemException ours
         && "No space left on device".equals(ours.getReason())) {

@@ -4,27 +4,33 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Where a set lies on this host.
+ * The configuration of one replicated dataset on this host.
  *
- * @param name the same on all members
- * @param live where programs find it on the leader: a ZFS dataset, or the path of a subvolume
- * @param copies where nobody writes: a dataset of that pool, or a directory of that mount. Made if
- *     it is missing; sets may share it
+ * @param name the dataset's name, which is the same on all members
+ * @param live where applications use the data on the leader: a ZFS dataset, or the path of a btrfs
+ *     subvolume
+ * @param copies where read-only replicas are stored: a ZFS dataset in the same pool, or a directory
+ *     on the same mount. It is created if missing, and datasets may share it
  * @param unreplicated the mount points and nested subvolumes that are known not to be replicated,
- *     relative to the set's directory
+ *     relative to the dataset's directory
  */
 public record Dataset(
     String name, FileSystem fileSystem, String live, String copies, List<String> unreplicated) {
-  /** How many sets a member may have. */
+  /** The maximum number of replicated datasets on one member. */
   public static final int MOST_SETS = 16;
 
-  /** How many ZFS datasets a set may consist of. */
+  /**
+   * The maximum number of ZFS datasets (the top one and its descendants) in one replicated dataset.
+   */
   public static final int MOST_PARTS = 256;
 
-  /** Without a dot: that divides it from the rest in the names of what is set aside. */
+  /**
+   * Valid dataset names. Dots are not allowed, because a dot separates the dataset name from the
+   * suffix of a preserved copy.
+   */
   public static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
 
-  /** What keeps a set. */
+  /** The file system that stores a dataset. */
   public enum FileSystem {
     ZFS,
     BTRFS
@@ -38,7 +44,7 @@ public record Dataset(
     unreplicated = List.copyOf(unreplicated);
   }
 
-  /** A set that is meant to be replicated completely. */
+  /** Creates the configuration of a dataset that has no unreplicated paths. */
   public Dataset(String name, FileSystem fileSystem, String live, String copies) {
     this(name, fileSystem, live, copies, List.of());
   }

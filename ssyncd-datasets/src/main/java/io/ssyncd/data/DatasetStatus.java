@@ -5,18 +5,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a set stands: by the log, so the same on all members, but for the last four.
+ * The status of a dataset. The last four components are local to this host; the others describe the
+ * cluster.
  *
- * @param live the member that the log has it live on; null before {@link Datasets#start}
- * @param serving whether that member is in reach, and says that it is live there
- * @param failing members in reach whose last step failed: what the log has of them may be old
- * @param origin how it went live there, such as {@code live from 7-812, 40 s old}; or empty
- * @param generations oldest first
- * @param copies of all other balancers, by name
- * @param aside what this host has set aside, for {@link Datasets#drop}
- * @param freeBytes of this host's pool; -1 if that is not known
- * @param pulledBytes by this daemon
- * @param failures of this daemon's steps
+ * @param live the member on which the dataset is live according to the Raft log; null before {@link
+ *     Datasets#start}
+ * @param serving whether that member is reachable and confirms that the dataset is live
+ * @param failing the reachable members whose last operation failed; their recorded state may be
+ *     outdated
+ * @param origin a description of how the dataset went live; may be empty
+ * @param generations the retained generations, oldest first
+ * @param copies the replicas of all other balancers, by member name
+ * @param aside this host's preserved copies, which {@link Datasets#drop} accepts
+ * @param freeBytes the free space in this host's pool; -1 if unknown
+ * @param pulledBytes the bytes that this daemon has received
+ * @param failures the number of this daemon's failed replication cycles
  */
 public record DatasetStatus(
     String name,
@@ -32,12 +35,13 @@ public record DatasetStatus(
     long failures) {
 
   /**
-   * A member's copy.
+   * The status of one member's replica.
    *
-   * @param holds its newest whole generation; null if it has none
-   * @param age how long ago the live set was last known to be the same: what a failover to it would
-   *     lose at most. Null if it has none
-   * @param bytesBehind about how much was written since, up to the newest generation
+   * @param holds its newest complete generation; null if it has none
+   * @param age the time since the replica was last known to equal the live dataset, which bounds
+   *     the data loss of a failover; null if it has no generation
+   * @param bytesBehind the approximate number of bytes written between its generation and the
+   *     newest one
    */
   public record Copy(
       String member,
@@ -47,15 +51,18 @@ public record DatasetStatus(
       @Nullable Duration age,
       long bytesBehind) {}
 
-  /** How a copy stands to the newest generation. */
+  /** How a replica relates to the newest generation. */
   public enum State {
-    /** It has it. */
+    /** The replica has the newest generation. */
     SAME,
-    /** It has an earlier one. */
+    /** The replica has an earlier generation. */
     BEHIND,
-    /** It has one that the live set does not descend from, and will set that aside. */
+    /**
+     * The replica has a generation that the live dataset does not descend from. That data will
+     * become a preserved copy.
+     */
     DIVERGED,
-    /** It has none. */
+    /** The member has no complete generation. */
     NONE
   }
 }

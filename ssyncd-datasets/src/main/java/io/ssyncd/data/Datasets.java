@@ -5,39 +5,45 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The datasets of a node, for its operators. Thread-safe. Commands wait for their end. They throw a
- * {@link DataException} of {@link DataException.Reason#REFUSED} for what is wrong to ask, such as
- * an unknown set; any other failure may pass.
+ * The operator API for a member's datasets. Commands block until they finish. They throw a {@link
+ * DataException} with {@link DataException.Reason#REFUSED} for invalid requests, such as an unknown
+ * dataset; other failures may be temporary. Thread-safe.
  */
 public interface Datasets extends AutoCloseable {
-  /** Of all sets, by name. Never blocks. */
+  /** Returns the status of all datasets, sorted by name. Never blocks. */
   List<DatasetStatus> status();
 
-  /** What an operator should look at. Never blocks. */
+  /** Returns the current dataset warnings for operators. Never blocks. */
   List<Warning> warnings();
 
   /**
-   * Makes what this member, the leader, has at the set's place its first generation.
+   * Starts replication by taking the first snapshot of the data at the live location. This member
+   * must be the leader.
    *
-   * @param force also if it was started before: the others then set their copies aside
+   * @param force whether to restart a dataset that is already replicated; the other members then
+   *     turn their replicas into preserved copies
    */
   Generation start(String set, boolean force) throws IOException;
 
-  /** Has a generation taken now if the set has changed, from any balancer; returns the newest. */
+  /**
+   * Makes the leader take a snapshot now if the dataset has changed, and returns the newest
+   * generation. Works on any balancer.
+   */
   Generation snapshot(String set) throws IOException;
 
-  /** Brings this member's copy to the newest generation now, and returns that. */
+  /** Updates this member's replica to the newest generation now, and returns that generation. */
   Generation pull(String set) throws IOException;
 
   /**
-   * Destroys something of {@link DatasetStatus#aside}.
+   * Destroys a preserved copy listed in {@link DatasetStatus#aside}.
    *
-   * @return the datasets or paths that went, or would
+   * @return the datasets or paths that were destroyed, or would be in a dry run
    */
   List<String> drop(String name, boolean dryRun) throws IOException;
 
   /**
-   * After the node's end. Waits, a minute at most, until the next leader has what was live here.
+   * Stops dataset replication; call this after Raft has stopped. Waits up to a minute for the next
+   * leader to pull the datasets that were live on this member.
    */
   @Override
   void close();

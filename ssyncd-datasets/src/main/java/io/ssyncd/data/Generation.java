@@ -3,18 +3,21 @@ package io.ssyncd.data;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A state of a set, as the log has it. Times are by the clock of who took it, since 1970.
+ * A snapshot of a dataset, as recorded in the Raft log. Times are milliseconds since 1970 by the
+ * clock of the member that took the snapshot.
  *
- * @param currentMs when the live set was last seen to be still the same
- * @param written about how many bytes this and all earlier generations have brought
+ * @param currentMs when the live dataset was last confirmed to equal this snapshot
+ * @param written the approximate number of bytes changed by this and all earlier generations
  */
 public record Generation(Snapshot snapshot, long takenMs, long currentMs, long written) {
-  /** What it is called. */
   public GenerationName name() {
     return snapshot.name();
   }
 
-  /** Whether it comes later than another of its line, or there is no other. */
+  /**
+   * Returns whether this generation has a higher number than {@code other}, or {@code other} is
+   * null.
+   */
   public boolean isAfter(@Nullable Generation other) {
     return other == null || name().number() > other.name().number();
   }

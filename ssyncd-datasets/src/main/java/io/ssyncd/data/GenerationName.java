@@ -5,16 +5,20 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a generation is called, such as {@code 7-812}: by no clock and no zone.
+ * The name of a dataset generation, such as {@code 7-812}. It does not depend on clocks or time
+ * zones.
  *
- * @param epoch of the leader that took it; 0 for what is only taken to be set aside
- * @param number larger than that of each generation that it descends from
+ * @param epoch the epoch of the leader that took the snapshot; 0 for a snapshot taken only for a
+ *     preserved copy
+ * @param number greater than the number of every ancestor generation
  */
 public record GenerationName(long epoch, long number) {
   private static final Pattern SNAPSHOT =
       Pattern.compile("ssyncd-(0|[1-9]\\d{0,17})-([1-9]\\d{0,17})");
 
-  /** Of a snapshot's name; empty for those of others. */
+  /**
+   * Parses a file system snapshot name. Returns an empty result for the snapshots of other tools.
+   */
   public static Optional<GenerationName> ofSnapshot(String name) {
     Matcher ours = SNAPSHOT.matcher(name);
     return ours.matches()
@@ -23,7 +27,7 @@ public record GenerationName(long epoch, long number) {
         : Optional.empty();
   }
 
-  /** What its snapshots are called. */
+  /** Returns the name of this generation's file system snapshots, such as {@code ssyncd-7-812}. */
   public String snapshot() {
     return "ssyncd-" + this;
   }

@@ -5,39 +5,45 @@ import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
 
-/** A whole generation on some member's disk, this one's or another's. Thread-safe. */
+/** A complete dataset generation that can be pulled from a local or remote disk. Thread-safe. */
 public interface Offer {
-  /** Parents first. */
+  /** Returns the ZFS datasets or the btrfs subvolume that make up the generation, parents first. */
   List<Part> parts();
 
-  /** How many parts may be sent at once. */
+  /** Returns how many parts may be transferred concurrently. */
   default int streams() {
     return 1;
   }
 
-  /** Writes the file system's own stream; returns only if that is complete. */
+  /**
+   * Writes the output of {@code zfs send} or {@code btrfs send}. Returns normally only if the
+   * stream is complete.
+   */
   void send(Request request, OutputStream to) throws IOException;
 
   /**
-   * A ZFS dataset of the set, or its subvolume.
+   * One ZFS dataset, or the btrfs subvolume, of a replicated dataset.
    *
-   * @param path below the set: empty, or such as {@code /a/deep}
-   * @param id of its snapshot of this generation
-   * @param bases ids of the earlier ones that a difference can start at
-   * @param properties that its copy is to have
+   * @param path the path below the top dataset: empty, or such as {@code /a/deep}
+   * @param id the ID of this part's snapshot in the offered generation
+   * @param bases the IDs of the earlier snapshots at which an incremental transfer can start
+   * @param properties the properties to set on the replica
    */
   record Part(String path, String id, List<String> bases, Map<String, String> properties) {
-    /** Whether a copy that ends with this snapshot needs a difference at most. */
+    /**
+     * Returns whether a replica whose newest snapshot has this ID needs at most an incremental
+     * transfer.
+     */
     public boolean follows(String snapshotId) {
       return id.equals(snapshotId) || bases.contains(snapshotId);
     }
   }
 
   /**
-   * Asks for a stream.
+   * A request for the send stream of one part.
    *
-   * @param base one of {@link Part#bases}; empty for all of the part
-   * @param token ZFS's own, for the rest of a stream that broke off; else empty
+   * @param base one of {@link Part#bases}; empty for a full stream
+   * @param token the ZFS resume token of an interrupted stream; otherwise empty
    */
   record Request(String path, String base, String token) {}
 }

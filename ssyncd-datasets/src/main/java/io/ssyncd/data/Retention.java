@@ -6,15 +6,19 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps the newest generation of each of so many seconds, minutes, hours and days (UTC). Only
- * periods that have a generation count: neither a quiet month nor a clock that jumps empties the
- * history.
+ * A retention policy that keeps the newest generation in each of the last N seconds, minutes, hours
+ * and days (UTC). Only periods that contain a generation count, so neither an idle month nor a
+ * clock jump empties the history.
  */
 public record Retention(int seconds, int minutes, int hours, int days) {
-  /** How many generations a set may have. */
+  /** The maximum number of generations that a dataset retains. */
   public static final int MOST_GENERATIONS = 64;
 
-  /** Which of these, oldest first, are kept. The newest always is. */
+  /**
+   * Returns the generations to keep, which always include the newest.
+   *
+   * @param all the candidates, oldest first
+   */
   public Set<GenerationName> select(List<Generation> all) {
     Set<GenerationName> kept = new HashSet<>();
     select(all, Math.max(1, seconds), TimeUnit.SECONDS, kept);

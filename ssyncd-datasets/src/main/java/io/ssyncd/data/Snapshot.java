@@ -1,9 +1,10 @@
 package io.ssyncd.data;
 
 /**
- * What a disk holds of a generation. It holds it whole if this equals {@link Generation#snapshot}.
+ * The local file system snapshot of a generation. The generation is complete on this disk if this
+ * value equals {@link Generation#snapshot}.
  *
- * @param id the guid or uuid of its top part, which a transfer keeps
- * @param digest of the places and ids of all its parts
+ * @param id the GUID or UUID of the top dataset's snapshot, which a transfer preserves
+ * @param digest a hash of the paths and snapshot IDs of the top dataset and all of its children
  */
 public record Snapshot(GenerationName name, String id, long digest) {}

@@ -1,10 +1,16 @@
 package io.ssyncd.data;
 
-/** The programs that use the live sets of this host. Thread-safe; never blocks. */
+/** The applications that use the live datasets on this host. Thread-safe; never blocks. */
 public interface Writers {
-  /** Whether they were told that this node does not lead, and have had their time to stop. */
+  /**
+   * Returns whether the applications were notified that this member is not the leader, and have had
+   * time to stop.
+   */
   boolean stopped();
 
-  /** A set is live here, in a new term as leader: they may start. */
+  /**
+   * Signals that a dataset has gone live on this member in a new leadership term, so the
+   * applications may start.
+   */
   void live(String set);
 }

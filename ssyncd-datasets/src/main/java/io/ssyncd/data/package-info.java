@@ -1,7 +1,8 @@
 /**
- * Datasets of ZFS and btrfs: live on the leader, a copy on every other balancer. This package has
- * what operators see, and the ports between the log's side ({@code cluster}), the disk's ({@code
- * disk}) and the network's ({@code stream}). See docs/internals/design/datasets.md.
+ * Replicates ZFS datasets and btrfs subvolumes. A dataset is live (writable) on the leader, and
+ * every other balancer has a replica. This package contains the operator API and the interfaces
+ * between the packages {@code cluster}, {@code disk} and {@code stream}. Start with {@link
+ * Datasets}, and see docs/internals/design/datasets.md.
  *
  * <p>Test coverage:
  *

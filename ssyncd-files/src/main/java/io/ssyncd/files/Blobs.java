@@ -7,56 +7,58 @@ import java.util.Collection;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** Contents and manifests on this host's disk, by their hashes. Thread-safe; blocks. */
+/**
+ * A content-addressed store for file contents and manifests on this host's disk. Thread-safe;
+ * methods block.
+ */
 public interface Blobs {
-  /** Contents that come one after the other; they are there once it is closed. Not thread-safe. */
+  /** Stores a sequence of blobs. They are available once the batch is closed. Not thread-safe. */
   interface Batch extends Closeable {
     /**
-     * Keeps what comes, if it is what was promised. It is on disk for good once a tree with it is
-     * collected or staged.
+     * Stores a blob after verifying its hash. The blob becomes durable when a tree that contains it
+     * is collected or staged.
      *
-     * @throws IOException also if it has another hash, or the disk would have too little room
+     * @throws IOException on an I/O error, a hash mismatch, or too little free disk space
      */
     void put(Hash promised, InputStream from) throws IOException;
   }
 
-  /** Begins one. */
   Batch batch();
 
-  /** A batch of one. */
+  /** Stores a single blob after verifying its hash. */
   default void put(Hash promised, InputStream from) throws IOException {
     try (Batch one = batch()) {
       one.put(promised, from);
     }
   }
 
-  /** Whether it is there, whole. */
+  /** Returns whether the complete blob is stored. */
   default boolean has(Hash hash) {
     return size(hash) >= 0;
   }
 
-  /** Those that are not, in their order. */
+  /** Returns the hashes that are not stored, in the given order. */
   List<Hash> missing(Collection<Hash> some);
 
   /**
-   * A piece of it; shorter than asked for at its end alone.
+   * Reads part of a blob. The result is shorter than requested only at the end of the blob.
    *
-   * @throws IOException also if it is not there
+   * @throws IOException on an I/O error, or if the blob is not stored
    */
   byte[] read(Hash hash, long offset, int most) throws IOException;
 
-  /** Has these read again before they are next relied on: one that is damaged is not there. */
+  /** Marks blobs to be verified before their next use. A corrupt blob then counts as missing. */
   void doubt(Collection<Hash> some);
 
-  /** Its length; -1 if it is not there. */
+  /** Returns the blob's length in bytes, or -1 if it is not stored. */
   long size(Hash hash);
 
   /**
-   * From now on work on these, and on the trees that use them, leaves processors and disk to others
-   * while something says so.
+   * Throttles the CPU and disk use of this store, and of the trees that use it, whenever {@code
+   * traffic} returns true.
    */
   void giveWayTo(BooleanSupplier traffic);
 
-  /** Drops all that is not among these. */
+  /** Deletes all blobs except the given ones. */
   void keep(Collection<Hash> named) throws IOException;
 }

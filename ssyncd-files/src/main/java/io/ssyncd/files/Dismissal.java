@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The result of {@code files dismiss} on one member.
  *
- * @param copies the number of copies that the member reported
- * @param error why they are not known to be dismissed; null if they are
+ * @param copies the number of conflict copies that the member reported
+ * @param error why the dismissal could not be confirmed, or null on success
  */
 public record Dismissal(String member, int copies, @Nullable String error) {}

@@ -1,18 +1,19 @@
 package io.ssyncd.files;
 
 /**
- * A user's content that left the live directory, and the copy that preserves it; or an undone
- * change that has no content.
+ * A local edit that was overwritten when a version was installed. It is either file content with a
+ * conflict copy, or an undone deletion or permission change without a copy.
  *
- * @param path where the content was, relative to the set's directory
- * @param copy where it is now, relative to the set's directory; empty for an undone change
- * @param base the version that the directory held before; 0 for none
- * @param version the version that took the content's place
- * @param undone the {@link UndoneChanges#state} that a user had given the path; empty for a copy
+ * @param path the edited path, relative to the file set's directory
+ * @param copy the path of the conflict copy, relative to that directory; empty for an undone change
+ * @param base the version that the directory held before, or 0 for none
+ * @param version the version that overwrote the edit
+ * @param undone the {@link UndoneChanges#state} that the user had given the path; empty if there is
+ *     a copy
  */
 public record Displaced(
     String path, String copy, Cause cause, long base, long version, String undone) {
-  /** Creates the record of a copy. */
+  /** Creates the record for an edit that has a conflict copy. */
   public Displaced(String path, String copy, Cause cause, long base, long version) {
     this(path, copy, cause, base, version, "");
   }
@@ -21,7 +22,10 @@ public record Displaced(
     return undone.isEmpty();
   }
 
-  /** Why a switch replaces local content. The names are stored on disk. */
+  /**
+   * Why the installation of a version overwrote local content. The constant names are stored on
+   * disk.
+   */
   public enum Cause {
     CONFLICT("version %d of the file set changed the same path"),
     ROLLED_BACK("the file set was rolled back to version %d"),
@@ -43,13 +47,15 @@ public record Displaced(
       this.format = format;
     }
 
-    /** Returns whether such a switch leaves edits in place that do not conflict. */
+    /**
+     * Returns whether an installation with this cause keeps the local edits that do not conflict.
+     */
     public boolean merges() {
       return this == CONFLICT || this == ROLLED_BACK;
     }
   }
 
-  /** Returns the cause as a clause for operators. */
+  /** Returns the cause as a clause that can follow "because" in a message. */
   public String reason() {
     return cause.format.replace("%d", Long.toString(version));
   }

@@ -9,19 +9,23 @@ import java.util.Set;
 
 /**
  * The contents that each edited path has had on this member since its base version. If an incoming
- * version has one of them, the local file is a later step of the same change, not a conflict.
+ * version has one of these contents, the local file is a later stage of the same edit rather than a
+ * conflict.
  *
- * <p>The history is only a hint, and is kept in memory. Without it such a file is preserved and
+ * <p>The history is only a hint, and is kept in memory. Without it, such a file is preserved and
  * reported like any conflict. Not thread-safe.
  */
 public final class EditHistory {
-  /** The oldest contents of a path are forgotten beyond this number. */
+  /** The maximum number of remembered contents per path. The oldest is dropped first. */
   static final int MAX_STEPS = 16;
 
   private final Map<String, List<TreeEntry>> steps = new HashMap<>();
   private final Set<String> deleted = new HashSet<>();
 
-  /** Records the directory's present entries. Paths that are not edited are forgotten. */
+  /**
+   * Records the directory's current entries. The history of paths that match the base version is
+   * discarded.
+   */
   public void observe(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
@@ -41,7 +45,10 @@ public final class EditHistory {
     }
   }
 
-  /** A version that returns to a step before the base is a new change. */
+  /**
+   * Discards a path's history up to its content in the base version. A later version that reverts
+   * to older content is a new change.
+   */
   private static void forgetUpTo(Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
     for (int at = seen.size() - 1; at >= 0; at--) {
       if (Merge.sameContent(seen.get(at), base.get(path))) {
@@ -51,12 +58,15 @@ public final class EditHistory {
     }
   }
 
-  /** Returns whether a path of the base has been missing here. */
+  /** Returns whether a path of the base version was observed to be deleted on this member. */
   public boolean wasDeleted(String path) {
     return deleted.contains(path);
   }
 
-  /** Returns whether the entry's path has had the entry's content. */
+  /**
+   * Returns whether the entry's path has had the entry's content on this member since the base
+   * version.
+   */
   boolean contains(TreeEntry entry) {
     return steps.getOrDefault(entry.path(), List.of()).stream()
         .anyMatch(seen -> Merge.sameContent(seen, entry));

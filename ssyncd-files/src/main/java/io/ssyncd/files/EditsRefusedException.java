@@ -2,7 +2,10 @@ package io.ssyncd.files;
 
 import java.io.IOException;
 
-/** The service was not reloaded, because the directory has local edits that no check has passed. */
+/**
+ * Thrown when the service is not reloaded because the directory has local edits that have not
+ * passed the check command.
+ */
 public final class EditsRefusedException extends IOException {
   private static final long serialVersionUID = 1;
 

@@ -5,20 +5,19 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What the configuration says of a set; the same on all of its members.
+ * The configuration of a file set, which must be the same on all of its members.
  *
- * @param name of letters, digits, dots, hyphens and underscores, 63 at most
- * @param path the directory, absolute
- * @param members those that hold it; empty for all but witnesses
- * @param check a program that says by its exit code whether a tree is good; empty for none
- * @param reload a program that has the service read the tree anew; empty for none
- * @param auto whether edits are published by themselves, once nothing has changed for {@code
- *     settle}
- * @param exclude names and paths that are left alone, with {@code *} and {@code ?}
- * @param settle for how long nothing has to change before a tree is taken for whole
- * @param keep how many versions are kept
- * @param only the names directly in {@code path} that belong to the set, with {@code *} and {@code
- *     ?}; empty for all
+ * @param name at most 63 letters, digits, dots, hyphens and underscores
+ * @param path the absolute path of the directory
+ * @param members the members that hold the set; empty for all except witnesses
+ * @param check a command whose exit code says whether the files are valid; empty for none
+ * @param reload a command that makes the service reload the files; empty for none
+ * @param auto whether edits are published automatically once nothing has changed for {@code settle}
+ * @param exclude patterns with {@code *} and {@code ?} for names and paths to ignore
+ * @param settle how long the files must be unchanged before an edit counts as complete
+ * @param keep the number of versions to retain
+ * @param only patterns with {@code *} and {@code ?} for the names directly in {@code path} that
+ *     belong to the set; empty for all
  */
 public record FileSet(
     String name,
@@ -31,7 +30,7 @@ public record FileSet(
     Duration settle,
     int keep,
     List<String> only) {
-  /** Sets of a cluster. */
+  /** The maximum number of file sets in a cluster. */
   public static final int MOST_SETS = 32;
 
   public FileSet {
@@ -42,7 +41,7 @@ public record FileSet(
     only = List.copyOf(only);
   }
 
-  /** Creates a set of a whole directory. */
+  /** Creates a file set that covers the entire directory. */
   public FileSet(
       String name,
       Path path,
@@ -56,7 +55,7 @@ public record FileSet(
     this(name, path, members, check, reload, auto, exclude, settle, keep, List.of());
   }
 
-  /** Whether a member holds it. */
+  /** Returns whether the given member holds a copy of this file set. */
   public boolean isHeldBy(String member, boolean witness) {
     return members.isEmpty() ? !witness : members.contains(member);
   }

@@ -9,82 +9,97 @@ import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The file sets of this node, for operators, {@code status} and metrics. Thread-safe; what is not
- * done at once is a future. Names of sets that the configuration does not have are an {@link
+ * The operations on this member's file sets, used by operator commands, {@code status} and metrics.
+ * Thread-safe; slow operations return a future. An unknown set name causes an {@link
  * IllegalArgumentException}.
  */
 public interface FileSets extends AutoCloseable {
-  /** How all of them stand, ordered by name. Never blocks. */
+  /** Returns the status of all file sets, ordered by name. Never blocks. */
   List<SetStatus> status();
 
-  /** The same of one, after every file on every member in reach was read again. */
+  /**
+   * Makes all reachable members reread every file of the set, and then returns the set's status.
+   */
   CompletableFuture<SetStatus> verify(String set);
 
-  /** The versions that are kept, the newest first. Never blocks. */
+  /** Returns the retained versions, newest first. Never blocks. */
   List<SetVersion> history(String set);
 
   /**
-   * Publishes a tree.
+   * Publishes a directory as a new version.
    *
-   * @param from a directory to take in place of the live tree; empty for that
-   * @param note what is to be remembered of it
-   * @param dryRun has all members prepare and check it, and drops it
-   * @param force also one that lacks more than half of what was there
-   * @return done when it is proven, or was dropped or taken back, which its state says; a dry run
-   *     that all took has no {@link SetVersion#why}. A tree that is live already makes no version:
-   *     the current one is returned. Or fails with {@link RefusedException}, also where another
-   *     version came first, {@link java.io.IOException}, or {@link
+   * @param from a directory to publish instead of the live directory; empty for the live one
+   * @param note a comment to store with the version
+   * @param dryRun whether to only stage and check the version on all members, and then drop it
+   * @param force whether to publish even if more than half of the previous files are missing
+   * @return a future that completes when the version is proven, dropped or rolled back, as its
+   *     state shows. A successful dry run has no {@link SetVersion#why}. If nothing changed, the
+   *     current version is returned. The future fails with {@link RefusedException} (also if
+   *     another version was published first), {@link java.io.IOException} or {@link
    *     io.ssyncd.log.LogUnavailableException}
    */
   CompletableFuture<SetVersion> publish(
       String set, Optional<Path> from, String note, boolean dryRun, boolean force);
 
-  /** Publishes an old version again; 0 for the one before the current one. */
+  /** Publishes an earlier version again. Version 0 selects the version before the current one. */
   CompletableFuture<SetVersion> restore(String set, long version);
 
-  /** Writes what this host holds, without a majority; returns which version that is. */
+  /**
+   * Installs the last version that this host has stored, without needing a quorum, and returns that
+   * version.
+   */
   CompletableFuture<SetVersion> restoreLastKnown(String set);
 
   /**
-   * Ends {@code files-displaced} for a set on all members. This member need not hold the set.
+   * Dismisses a set's conflict copies on all members, which clears the warning {@code
+   * files-displaced}. This member need not hold the set.
    *
    * @return one result for each member that reported copies
    */
   CompletableFuture<List<Dismissal>> dismiss(String set);
 
-  /** Returns the number of this member's undismissed copies, by set. Never blocks. */
+  /** Returns the number of this member's undismissed conflict copies, by set. Never blocks. */
   SortedMap<String, Integer> displaced();
 
-  /** Returns the paths that this member withholds, by set. Never blocks. */
+  /**
+   * Returns the paths whose local changes this member leaves out of published versions, by set.
+   * Never blocks.
+   */
   SortedMap<String, List<Withheld>> withheld();
 
   /**
-   * A tree without its contents.
+   * Returns the file list of a version or of a member's directory.
    *
-   * @param of a version's number or a member's name; empty for what is live here
+   * @param of a version number or a member name; empty for this member's live directory
    */
   CompletableFuture<Manifest> manifest(String set, String of);
 
-  /** Contents that a manifest names, from this host or another; at most {@code most} bytes. */
+  /**
+   * Reads at most {@code most} bytes of the file content with the given hash, from this host or
+   * from another member.
+   */
   byte[] read(String set, Hash hash, int most) throws IOException;
 
-  /** What operators should look at. */
+  /** Returns the current warnings about file sets. */
   List<Warning> warnings();
 
   /**
-   * What happened how often, by name: {@code scans}, {@code scan_ms}, {@code overflows}, {@code
-   * fetched_bytes}, {@code published}, {@code publish_ms}, and {@code refused_} with a {@link
-   * RefusedException.Reason} in lower case.
+   * Returns the counters by name: {@code scans}, {@code scan_ms}, {@code overflows}, {@code
+   * fetched_bytes}, {@code published}, {@code publish_ms}, and {@code refused_} followed by a
+   * {@link RefusedException.Reason} in lower case.
    */
   SortedMap<String, Long> counters();
 
   /**
-   * What the configuration says of a set from now on, which was there with the same path before.
-   * What is under way ends as it began.
+   * Applies new settings to an existing file set with the same path. Operations in progress finish
+   * with the old settings.
    */
   void exchange(FileSet set);
 
-  /** Ends what it does on this host; a switch that was begun is ended first. */
+  /**
+   * Stops all file set activity on this host. The installation of a version that is in progress is
+   * completed first.
+   */
   @Override
   void close();
 }

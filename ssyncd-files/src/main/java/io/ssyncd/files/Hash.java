@@ -6,9 +6,9 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
 /**
- * The SHA-256 of some contents, by which they are known everywhere.
+ * A SHA-256 hash, which identifies file contents and manifests on all members.
  *
- * @param bytes {@value #LENGTH} of them
+ * @param bytes the {@value #LENGTH} bytes of the hash
  */
 public record Hash(Bytes bytes) implements Comparable<Hash> {
   public static final int LENGTH = 32;
@@ -20,12 +20,12 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
     }
   }
 
-  /** Of contents that are at hand. */
+  /** Computes the hash of a byte array. */
   public static Hash of(byte[] contents) {
     return new Hash(Bytes.of(digest().digest(contents)));
   }
 
-  /** Of contents that are read piece by piece. */
+  /** Returns a new SHA-256 digest for incremental hashing. OpenSSL is used if it is available. */
   public static MessageDigest digest() {
     MessageDigest fast = NativeSha256.make();
     if (fast != null) {
@@ -34,11 +34,11 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JDK has it
+      throw new IllegalStateException(e); // Every JDK provides SHA-256.
     }
   }
 
-  /** Takes one out of {@code from}, moving its position. */
+  /** Reads a hash from the buffer and advances its position. */
   public static Hash read(ByteBuffer from) {
     return new Hash(Bytes.read(from, LENGTH));
   }
@@ -48,7 +48,10 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
     return bytes.compareTo(other.bytes);
   }
 
-  /** As {@code sha256sum} prints it, and files are named. */
+  /**
+   * Returns the hash in hexadecimal, as {@code sha256sum} prints it. Stored blobs use this text as
+   * their file name.
+   */
   @Override
   public String toString() {
     return bytes.hex();

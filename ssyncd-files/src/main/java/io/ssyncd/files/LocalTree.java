@@ -6,43 +6,49 @@ import java.util.List;
 import java.util.function.IntConsumer;
 
 /**
- * A set on this host. Its methods block, one thread calls them, and each may be given again: after
- * a crash what was begun is brought to its end. Versions are numbers of the log.
+ * The directory of one file set on this host. Methods block unless noted, and one thread calls
+ * them. Each operation can be repeated, so that one interrupted by a crash can be completed.
+ * Version numbers are Raft log indexes.
  */
 public interface LocalTree extends AutoCloseable {
-  /** What the configuration says of it. */
+  /** Returns the file set's configuration. */
   FileSet set();
 
   /**
-   * Whether a scan is due: something has changed since the last one, and nothing more for the set's
-   * {@code settle}; or it is time for one anyway. Never blocks, and may be asked often.
+   * Returns whether a scan is due, either because files changed and then stayed unchanged for the
+   * set's {@code settle} time, or because of the periodic schedule. Never blocks, and is cheap to
+   * call.
    */
   boolean isDue();
 
   /**
-   * In how many milliseconds a scan may be due, if {@link #onChange} runs nothing before. Never
-   * blocks.
+   * Returns the milliseconds until a scan may be due, unless the {@link #onChange} listener fires
+   * earlier. Never blocks.
    */
   long dueInMs();
 
   /**
-   * Has something run soon after a change, by another thread: some times a second at the most,
-   * however much changes.
+   * Sets a listener that another thread calls soon after a file changes. It is called at most a few
+   * times per second.
    */
   void onChange(Runnable news);
 
   /**
-   * Whether changes are told as they come; if not, the kernel has no watches left, and a scan is
-   * due more often.
+   * Returns whether the kernel reports file changes. If not, the inotify watch limit was reached,
+   * and scans run more often.
    */
   boolean isWatched();
 
-  /** How often there were more changes at once than the kernel or the JVM remembers. */
+  /**
+   * Returns how often file change events were lost because the kernel's or the JVM's event queue
+   * overflowed.
+   */
   long overflows();
 
   /**
-   * Whether the last scan may be published: nothing has changed for the set's {@code settle}, or
-   * the files that still change are {@link #withheld}. A scan may come due earlier.
+   * Returns whether the last scan may be published: nothing has changed for the set's {@code
+   * settle} time, or the files that still change are {@link #withheld}. A scan may be due before
+   * this is true.
    */
   boolean isSettled();
 
@@ -51,55 +57,64 @@ public interface LocalTree extends AutoCloseable {
     return List.of();
   }
 
-  /** The same for the last {@link #collect(Manifest, boolean)}. */
+  /** Returns the paths that the last {@link #collect(Manifest, boolean)} left out. */
   default List<Withheld> omitted() {
     return List.of();
   }
 
-  /** The live tree, for who asks in between: whether a scan is due stays as it is. */
+  /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
   Manifest read() throws IOException, RefusedException;
 
   /** Scans the live directory and returns its manifest. */
   Manifest scan(ScanDepth depth) throws IOException, RefusedException;
 
   /**
-   * The live tree, or another, made ready for others: its contents are kept, and its check is run.
+   * Prepares the live directory for publishing: stores its contents as blobs and runs the check
+   * command.
    *
-   * @param before what was live; more than half of it may not lack
-   * @param force it may
+   * @param before the previous version; the directory is refused if more than half of its files are
+   *     missing
+   * @param force whether to skip that safety check
    */
   Manifest collect(Manifest before, boolean force) throws IOException, RefusedException;
 
-  /** The same of what the last scan found, if no change has been told since; never by force. */
+  /**
+   * Like {@link #collect(Manifest, boolean)} without force, but reuses the last scan if no change
+   * was reported since.
+   */
   default Manifest collectScanned(Manifest before) throws IOException, RefusedException {
     return collect(before, /* force= */ false);
   }
 
   /**
-   * The same of another directory, as if it were the live one.
+   * Prepares another directory for publishing, as if it were the live directory.
    *
-   * @param from absolute
+   * @param from an absolute path
    */
   Manifest collect(Path from, Manifest before, boolean force) throws IOException, RefusedException;
 
-  /** The live version; what the live tree still has of its contents is kept anew. */
+  /**
+   * Returns the manifest of the live version, and stores again those of its contents that the live
+   * directory still has.
+   */
   Manifest keepLive() throws IOException, RefusedException;
 
   /**
-   * Writes a version beside the live tree, and checks it at the live one's path.
+   * Writes a version to a staging directory, and runs the check command as if it were at the live
+   * path.
    *
-   * @param done hears again and again how many entries are written
+   * @param done repeatedly receives the number of entries written so far
    */
   void stage(long version, Manifest next, IntConsumer done) throws IOException, RefusedException;
 
-  /** The same, while nobody waits for a word of it. */
+  /** Stages and checks a version without reporting progress. */
   default void stage(long version, Manifest next) throws IOException, RefusedException {
     stage(version, next, done -> {});
   }
 
   /**
-   * Puts a staged version into the live directory. Content that it replaces and that is in no
-   * version is preserved first, and listed by {@link #displaced}.
+   * Installs a staged version in the live directory. Replaced content that is in no version is
+   * preserved first, and listed by {@link #displaced}.
    *
    * @param cause decides whether local edits that do not conflict stay in place. They never stay in
    *     a directory that has held no version, or that has lost most of its files
@@ -111,10 +126,11 @@ public interface LocalTree extends AutoCloseable {
       throws IOException;
 
   /**
-   * Adds the changes of a rolled-back version to {@link #displaced}, from the stored contents. It
-   * skips those that the directory still has, or that are listed already.
+   * Saves the changes of a rolled-back version as conflict copies from the stored contents, and
+   * lists them in {@link #displaced}. Changes that the directory still has, or that are already
+   * listed, are skipped.
    *
-   * @param before the version that {@code rolledBack} changed
+   * @param before the version on which {@code rolledBack} was based
    */
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException;
 
@@ -124,59 +140,73 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Tries to complete an interrupted switch. If that fails, {@link #live} stays 0.
+   * Tries to complete an interrupted installation of a version. If that fails, {@link #live} stays
+   * 0.
    *
-   * @return the last version that the directory held completely; 0 for none
+   * @return the last version that the directory held completely, or 0 for none
    */
   long resume() throws IOException;
 
-  /** Notes the contents of edits that have not settled yet, for {@link EditHistory}. */
+  /**
+   * Records the current contents of files that are still being edited in the {@link EditHistory}.
+   */
   void observe() throws IOException, RefusedException;
 
   /**
-   * Returns the copies and undone changes that are neither in a version nor dismissed, the oldest
-   * first.
+   * Returns the conflict copies and undone changes that have been neither published nor dismissed,
+   * oldest first.
    */
   List<Displaced> displaced() throws IOException;
 
   /**
-   * Deletes the copies whose content a proven version has at the same path. A version that is older
-   * than the edit's base does not count, because the edit may have been a deliberate revert.
+   * Deletes the conflict copies whose content a proven version has at the same path. A version that
+   * is older than the edit's base does not count, because the edit may have been a deliberate
+   * revert.
    *
    * @return false if a copy is still open for writing, so that the call must be repeated
    */
   boolean releaseCopiesIn(long version, Manifest proven) throws IOException;
 
-  /** Empties {@link #displaced}. The copies stay on disk, and may be pruned from now on. */
+  /**
+   * Clears the list that {@link #displaced} returns. The conflict copies stay on disk, and may be
+   * pruned from now on.
+   */
   void dismiss() throws IOException;
 
   /**
-   * The live tree was a version before that had a number, which it has from now on. What was edited
-   * since is newer, and stays.
+   * Records that the files that this member published from its live directory have become the given
+   * version. Edits made since then are kept.
    */
   void acknowledge(long version, Manifest ours) throws IOException;
 
-  /** Forgets a version that was staged. */
+  /** Discards a staged version. */
   void unstage(long version) throws IOException;
 
   /**
-   * Has the service read the live tree.
+   * Runs the reload command, so that the service reads the live directory.
    *
-   * @throws EditsRefusedException if it has local edits, and does not pass the check with them
+   * @throws EditsRefusedException if the directory has local edits and fails the check command with
+   *     them
    */
   void reload() throws IOException, RefusedException;
 
-  /** The version that is live here; 0 if there was none, or the way to one was cut off. */
+  /**
+   * Returns the number of the installed version. It is 0 if there is none, or if an installation
+   * was interrupted.
+   */
   long live();
 
   /**
-   * What was put aside and is still there: a directory for each version that came in its place, the
-   * newest first. The oldest go when there are more than versions are kept, unless they hold a copy
-   * that {@link #displaced} lists.
+   * Returns the directories of conflict copies, newest first. There is one for each version that
+   * overwrote local edits. The oldest are pruned beyond the number of retained versions, unless
+   * they hold a copy that {@link #displaced} lists.
    */
   List<Path> aside();
 
-  /** Watches it no longer. What was begun is ended by who opens it next. */
+  /**
+   * Stops watching the directory. An unfinished installation is completed the next time the tree is
+   * opened.
+   */
   @Override
   void close();
 }

@@ -9,10 +9,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A whole tree, without its contents: what a version of a set is. Travels beside the log, and is
- * known there by the hash of its bytes.
+ * The file list of one version of a file set, with metadata and hashes but no contents. It is
+ * transferred outside the Raft log, which refers to it by the hash of its encoding.
  *
- * @param entries ordered by path, as unsigned bytes of UTF-8; a directory before what is in it
+ * @param entries ordered by the unsigned UTF-8 bytes of their paths, so that a directory precedes
+ *     its contents
  */
 public record Manifest(List<TreeEntry> entries) {
   public static final Manifest EMPTY = new Manifest(List.of());
@@ -21,14 +22,14 @@ public record Manifest(List<TreeEntry> entries) {
     entries = List.copyOf(entries);
   }
 
-  /** Of entries in any order, no path twice. */
+  /** Creates a manifest from entries in any order. The paths must be unique. */
   public static Manifest of(Collection<TreeEntry> some) {
     List<TreeEntry> ordered = new ArrayList<>(some);
     ordered.sort((one, other) -> order(one.path(), other.path()));
     return new Manifest(ordered);
   }
 
-  /** Compares paths by their code points, which is as their UTF-8 compares. */
+  /** Compares paths by code point, which gives the same order as comparing their UTF-8 bytes. */
   static int order(String one, String other) {
     int common = Math.min(one.length(), other.length());
     for (int at = 0; at < common; at++) {
@@ -39,7 +40,7 @@ public record Manifest(List<TreeEntry> entries) {
     return Integer.compare(one.length(), other.length());
   }
 
-  /** The contents of its files, each once, in their order. */
+  /** Returns the distinct content hashes of the files, in path order. */
   public Set<Hash> contents() {
     Set<Hash> all = new LinkedHashSet<>();
     for (TreeEntry entry : entries) {
@@ -50,7 +51,7 @@ public record Manifest(List<TreeEntry> entries) {
     return all;
   }
 
-  /** The entries by their paths, in their order. */
+  /** Returns the entries keyed by path, in path order. */
   public Map<String, TreeEntry> byPath() {
     Map<String, TreeEntry> all = new LinkedHashMap<>();
     entries.forEach(entry -> all.put(entry.path(), entry));

@@ -18,8 +18,8 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 
 /**
- * Manifests as bytes: the same ones for equal trees, on every host. Big-endian, text as {@link
- * DataOutputStream#writeUTF} has it:
+ * Encodes and decodes manifests. Equal manifests produce the same bytes on every host. Numbers are
+ * big-endian, and text is encoded as by {@link DataOutputStream#writeUTF}:
  *
  * <pre>
  * manifest: version u8 = 1 | n u32 | entry[n]
@@ -28,24 +28,26 @@ import java.util.function.ToLongFunction;
  * </pre>
  */
 public final class ManifestCodec {
-  /** Files, links and directories of a tree. */
+  /** The maximum total number of files, links and directories in a manifest. */
   public static final int MAX_ENTRIES = TreeRules.MOST_FILES + TreeRules.MOST_DIRECTORIES;
 
-  /** More than the largest manifest has. */
+  /** An upper bound on the size of an encoded manifest. */
   public static final int MAX_BYTES = 32 * 1024 * 1024;
 
   private static final int VERSION = 1;
 
   private ManifestCodec() {}
 
-  /** Its bytes. */
   public static byte[] encode(Manifest manifest) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     write(manifest, TreeEntry::modifiedMs, bytes);
     return bytes.toByteArray();
   }
 
-  /** What makes trees equal: all but the times at which files were changed. */
+  /**
+   * Returns a hash of the manifest that ignores modification times. Two directories count as equal
+   * if these hashes match.
+   */
   public static Hash digest(Manifest manifest) {
     MessageDigest digest = Hash.digest();
     write(manifest, entry -> 0, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
@@ -74,14 +76,15 @@ public final class ManifestCodec {
       }
       out.flush();
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // of text that is longer than a path may be
+      throw new UncheckedIOException(
+          e); // This happens only if a string is far longer than the path length limit.
     }
   }
 
   /**
-   * Reads what another member wrote.
+   * Decodes and validates a manifest, which may come from another member.
    *
-   * @throws IOException if it is damaged, or breaks a rule of {@link TreeRules}
+   * @throws IOException if the data is corrupt or violates {@link TreeRules}
    */
   public static Manifest decode(byte[] bytes) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes));
@@ -99,7 +102,9 @@ public final class ManifestCodec {
           "the file list has " + count + " entries, but the limit is " + MAX_ENTRIES);
     }
     List<TreeEntry> entries = new ArrayList<>();
-    Map<String, String> names = new HashMap<>(); // ten thousand files belong to a few
+    Map<String, String> names =
+        new HashMap<>(); // Deduplicates owner and group names, because thousands of files share a
+                         // few of them.
     for (int i = 0; i < count; i++) {
       entries.add(entry(in, names));
     }

@@ -10,10 +10,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The three-way merge of a member's directory with an incoming version, path by path.
+ * Merges an incoming version into a member's directory with a three-way merge, path by path.
  *
- * <p>Merging a partly switched directory again gives the same result, so an interrupted switch can
- * be repeated.
+ * <p>Merging a partly updated directory again gives the same result, so an interrupted installation
+ * can be repeated.
  */
 public final class Merge {
   private static final int GROUP_AND_OTHERS = 0077;
@@ -25,7 +25,7 @@ public final class Merge {
    * conflict with it. The incoming version wins a conflict, and an edit wins against a deletion.
    *
    * @param base the version that the directory held last
-   * @param local the directory
+   * @param local the directory's current entries
    */
   public static Manifest of(
       Map<String, TreeEntry> base,
@@ -41,7 +41,8 @@ public final class Merge {
         merged.put(path, entry);
       }
     }
-    // What the incoming version changed needs its directories, whatever took their place here.
+    // Restore the parent directories of each entry that the incoming version changed, even if they
+    // were deleted or replaced locally.
     for (TreeEntry entry : incoming.values()) {
       if (!sameContent(entry, base.get(entry.path()))
           && sameContent(entry, merged.get(entry.path()))) {
@@ -52,7 +53,8 @@ public final class Merge {
         }
       }
     }
-    // A local edit keeps its directories, unless the incoming version put a file or link there.
+    // Keep the parent directories of a local edit, unless the incoming version replaced one with a
+    // file or link.
     for (String path : List.copyOf(merged.keySet())) {
       if (isBelowFile(path, merged)) {
         merged.remove(path);
@@ -79,13 +81,14 @@ public final class Merge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // Both members created the path. A mode protects only the content that it was chosen for.
+      // Both members created the path. The local mode restricts the result only if the content is
+      // the same, because that mode was chosen for the local content.
       return sameContent(local, incoming)
           ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
-    // Owner, group and mode come from one side: a mixture could grant what neither side granted.
-    // Local content that stays also keeps the permissions that its author chose for it.
+    // Take owner, group and mode from one side, because a mixture could grant access that neither
+    // side granted. Local content that is kept also keeps the permissions that its author chose.
     boolean chosenHere = keepsLocal && !sameAccess(local, base);
     TreeEntry access = chosenHere || sameAccess(incoming, base) ? local : incoming;
     int revoked = GROUP_AND_OTHERS & base.mode() & ~(local.mode() & incoming.mode());

@@ -7,11 +7,12 @@ import jnr.ffi.types.size_t;
 import org.jspecify.annotations.Nullable;
 
 /**
- * OpenSSL's SHA-256, where that is installed: 1,400 MB/s, not 100. The JDK's is as fast with Java's
- * second compiler alone, which the daemon does without. Not thread-safe.
+ * Computes SHA-256 with OpenSSL, at about 1,400 MB/s instead of the JDK's 100 MB/s. The JDK's
+ * implementation is equally fast only with the C2 compiler, which the daemon disables. Not
+ * thread-safe.
  */
 final class NativeSha256 extends MessageDigest {
-  /** More than the {@code SHA256_CTX} of any release. */
+  /** A buffer size that exceeds {@code SHA256_CTX} in every OpenSSL release. */
   private static final int CONTEXT_BYTES = 256;
 
   private static final @Nullable Crypto CRYPTO = load();
@@ -19,7 +20,10 @@ final class NativeSha256 extends MessageDigest {
   private final Crypto crypto;
   private final byte[] context = new byte[CONTEXT_BYTES];
 
-  /** The functions that are needed, see {@code man 3 SHA256_Init}. Public, for jnr-ffi. */
+  /**
+   * The libcrypto functions for SHA-256; see {@code man 3 SHA256_Init}. The interface is public
+   * because jnr-ffi requires it.
+   */
   public interface Crypto {
     int SHA256_Init(byte[] context);
 
@@ -33,7 +37,7 @@ final class NativeSha256 extends MessageDigest {
       Crypto crypto = LibraryLoader.create(Crypto.class).load("crypto");
       return crypto.SHA256_Init(new byte[CONTEXT_BYTES]) == 1 ? crypto : null;
     } catch (LinkageError e) {
-      return null; // it is not installed, or has it no more
+      return null; // libcrypto is not installed, or no longer exports these functions.
     }
   }
 
@@ -43,7 +47,7 @@ final class NativeSha256 extends MessageDigest {
     engineReset();
   }
 
-  /** A new one; null if there is no OpenSSL. */
+  /** Returns a new digest, or null if OpenSSL is not available. */
   static @Nullable MessageDigest make() {
     return CRYPTO == null ? null : new NativeSha256(CRYPTO);
   }

@@ -1,26 +1,32 @@
 package io.ssyncd.files;
 
-/** A tree is not taken: its check failed, a bound is reached, or a path leads out. In words. */
+/**
+ * Thrown when a file set's contents are rejected, for example because the check command failed, a
+ * limit was exceeded, or a path escapes the directory. The message is meant for operators.
+ */
 public final class RefusedException extends Exception {
   private static final long serialVersionUID = 1;
 
   private final Reason reason;
 
-  /** Why, as metrics count it. */
+  /** The category of the rejection, which is also used in metric names. */
   public enum Reason {
-    /** The set's {@code check} said no. */
+    /** The set's {@code check} command failed. */
     CHECK,
-    /** The set's {@code reload} failed. */
+    /** The set's {@code reload} command failed. */
     RELOAD,
-    /** There is more than a set may hold, or the disk has room for. */
+    /** The files exceed a size limit of file sets, or the free disk space. */
     BOUND,
-    /** It holds what no set may: a path or a link that leads out, a device. */
+    /**
+     * The directory has a forbidden entry, such as a device, or a path or link that points outside
+     * the set.
+     */
     UNSAFE,
-    /** A user or a group is not known on this host. */
+    /** A file's owner or group does not exist on this host. */
     OWNER,
-    /** It lacks so much that it may be the wrong directory. */
+    /** So many files are missing that this may be the wrong directory. */
     SHRUNK,
-    /** Somebody writes to it still. */
+    /** A file is still being written. */
     BUSY,
     /** Another version was published first, or this host does not hold the current one yet. */
     CONFLICT

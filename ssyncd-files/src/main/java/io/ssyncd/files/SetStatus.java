@@ -4,12 +4,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a set stands.
+ * The status of a file set across its members.
  *
- * @param set what this host's configuration says of it
- * @param current the version that is live; null if there was none
- * @param coming the one that is prepared, checked or reloaded; null if nothing is under way
- * @param members each of them, ordered by name
+ * @param set the set's configuration on this host
+ * @param current the live version, or null if there is none
+ * @param coming the version that is being staged, checked or reloaded, or null if there is none
+ * @param members the status of each member, ordered by name
  */
 public record SetStatus(
     FileSet set,
@@ -22,13 +22,15 @@ public record SetStatus(
   }
 
   /**
-   * The tree of one member, as it last told.
+   * The state of one member's directory, as that member last reported it.
    *
-   * @param version that is live there; 0 for none
-   * @param digest of what is really there, by its last reading; null if it has told nothing
-   * @param equal whether that is what the current version says, and its {@code reload} has run
-   * @param readMs when all of its files were last read, in milliseconds since 1970; 0 for never
-   * @param text what keeps it from being equal; empty for nothing
+   * @param version the member's installed version, or 0 for none
+   * @param digest the digest of the directory at its last scan, or null if the member has reported
+   *     none
+   * @param equal whether the directory matches the current version and the {@code reload} command
+   *     has run
+   * @param readMs when all files were last read, in milliseconds since 1970, or 0 for never
+   * @param text why the directory does not match, or empty
    */
   public record MemberTree(
       String name,

@@ -3,15 +3,15 @@ package io.ssyncd.files;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A version of a set, as the log knows it.
+ * A version of a file set, as recorded in the Raft log.
  *
- * @param number log index of its proposal
- * @param base the version that it was made from; 0 for the first
- * @param manifest hash of its manifest's bytes
+ * @param number the log index of its proposal
+ * @param base the version on which it is based, or 0 for the first
+ * @param manifest the hash of its encoded manifest
  * @param author the member that published it
- * @param note what its author said of it; empty for nothing
- * @param atMs when, in milliseconds since 1970
- * @param why what became of it, in words; null if nothing is to be said
+ * @param note the author's comment, or empty
+ * @param atMs the time of publication in milliseconds since 1970
+ * @param why an explanation of its state, such as the reason for a rollback, or null
  */
 public record SetVersion(
     long number,
@@ -23,17 +23,17 @@ public record SetVersion(
     State state,
     @Nullable String why) {
 
-  /** How far it is. */
+  /** The stages of a version's rollout. */
   public enum State {
-    /** Members prepare and check it. */
+    /** The members are fetching and checking the version. */
     STAGED,
-    /** Members hold it, and reload in turn. */
+    /** The members install the version and reload their services one at a time. */
     LIVE,
-    /** All members in reach have reloaded. */
+    /** All reachable members have reloaded their services successfully. */
     PROVEN,
-    /** A reload failed, and members go back to the one before. */
+    /** A reload failed, and the members roll back to the previous version. */
     BACK,
-    /** It never went live. */
+    /** The version was discarded before it went live. */
     DROPPED
   }
 }

@@ -4,17 +4,17 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One file, directory or link of a tree.
+ * One file, directory or symbolic link in a file set.
  *
- * @param path relative, its parts joined by slashes
- * @param mode permissions alone, such as 0640; never setuid or setgid
- * @param owner the user's name: hosts number users differently
- * @param group the group's name
- * @param modifiedMs of a file, in milliseconds since 1970, else 0; no part of what makes trees
- *     equal
- * @param size of a file, else 0
- * @param hash of a file's contents, else null
- * @param target of a link, as it is written there, else null
+ * @param path the relative path, separated by slashes
+ * @param mode the permission bits, such as 0640; never setuid or setgid
+ * @param owner the user name, because numeric IDs differ between hosts
+ * @param group the group name
+ * @param modifiedMs a file's modification time in milliseconds since 1970, otherwise 0; ignored
+ *     when directories are compared
+ * @param size a file's size, otherwise 0
+ * @param hash the hash of a file's contents, otherwise null
+ * @param target a link's unresolved target, otherwise null
  */
 public record TreeEntry(
     String path,
@@ -27,14 +27,17 @@ public record TreeEntry(
     @Nullable Hash hash,
     @Nullable String target) {
 
-  /** What there can be in a set. Names and order are in manifests. */
+  /**
+   * The entry types that a file set supports. Do not rename or reorder the constants, because
+   * manifests depend on them.
+   */
   public enum Type {
     DIRECTORY,
     FILE,
     LINK
   }
 
-  /** Whether it is the same but for its time. */
+  /** Returns whether both entries are equal apart from their modification time. */
   public boolean matches(@Nullable TreeEntry other) {
     return other != null
         && path.equals(other.path)

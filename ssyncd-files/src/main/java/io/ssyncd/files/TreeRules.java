@@ -9,14 +9,16 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * What a tree may hold, and how much of it. Authors keep to it, and every member looks for itself:
- * what it is told to write, it writes as root.
+ * Validates the contents and size limits of a file set. The publishing member applies these rules,
+ * and every receiving member checks them again, because it writes the files as root.
  */
 public final class TreeRules {
-  /** Where a tree keeps what is ssyncd's: no part of it. */
+  /**
+   * The name of ssyncd's private subdirectory in a file set's directory. It is never replicated.
+   */
   public static final String OWN = ".ssyncd";
 
-  /** Files and links. */
+  /** The maximum number of files and links in a file set. */
   public static final int MOST_FILES = 10_000;
 
   public static final int MOST_DIRECTORIES = 1_000;
@@ -24,7 +26,7 @@ public final class TreeRules {
   public static final long MOST_FILE_BYTES = 16L * 1024 * 1024;
   public static final int MOST_LEVELS = 32;
 
-  /** Of a path, and of a link's target. */
+  /** The maximum length of a path or a link target, in UTF-8 bytes. */
   public static final int MOST_PATH_BYTES = 1_024;
 
   private static final long MIB = 1024 * 1024;
@@ -37,9 +39,10 @@ public final class TreeRules {
   private TreeRules() {}
 
   /**
-   * Looks at all but where links lead, which {@link #leadsOut} says.
+   * Validates a file list. Whether links escape the directory is checked separately by {@link
+   * #leadsOut}.
    *
-   * @throws RefusedException that names the first that breaks a rule
+   * @throws RefusedException for the first entry that violates a rule
    */
   public static void check(List<TreeEntry> entries) throws RefusedException {
     Set<String> directories = new HashSet<>(Set.of(""));
@@ -64,9 +67,9 @@ public final class TreeRules {
   }
 
   /**
-   * Checks the limits of a whole tree.
+   * Checks the running totals against the limits of a file set.
    *
-   * @param path the entry that was counted last
+   * @param path the entry that was counted last, for the error message
    */
   public static void checkTotals(String path, int files, int directories, long bytes)
       throws RefusedException {
@@ -92,7 +95,7 @@ public final class TreeRules {
             + path);
   }
 
-  /** Looks at a path alone. */
+  /** Checks that a path is relative, printable, within the limits, and free of reserved names. */
   public static void checkPath(String path) throws RefusedException {
     if (isLonger(path, MOST_PATH_BYTES)) {
       throw new RefusedException(
@@ -147,7 +150,7 @@ public final class TreeRules {
     }
   }
 
-  /** Looks at the size of one file. */
+  /** Checks one file against the file size limit. */
   public static void checkSize(String path, long size) throws RefusedException {
     if (size > MOST_FILE_BYTES) {
       throw new RefusedException(
@@ -161,9 +164,9 @@ public final class TreeRules {
   }
 
   /**
-   * Looks where links lead.
+   * Checks that no symbolic link points outside the file set.
    *
-   * @param root see {@link #leadsOut}
+   * @param root the absolute path of the file set's directory
    */
   public static void checkLinks(List<TreeEntry> entries, String root) throws RefusedException {
     for (TreeEntry entry : entries) {
@@ -180,10 +183,11 @@ public final class TreeRules {
   }
 
   /**
-   * Whether a link leads out of its tree. One that goes up behind a name is taken for that: the
-   * name may be a link, and above it is somewhere else.
+   * Returns whether a symbolic link may point outside the file set. A target with {@code ..} after
+   * a named component counts as outside, because that component may itself be a link.
    *
-   * @param root where the tree is, absolute: links may name it
+   * @param root the absolute path of the file set's directory, with which absolute targets must
+   *     start
    */
   public static boolean leadsOut(String root, String link, String target) {
     String rest = target;
@@ -209,7 +213,7 @@ public final class TreeRules {
     return false;
   }
 
-  /** The directory that something is in; empty for the tree's own. */
+  /** Returns the path of the parent directory, or an empty string for a top-level entry. */
   public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
@@ -227,7 +231,10 @@ public final class TreeRules {
     return !text.isEmpty();
   }
 
-  /** No char takes more than three bytes. */
+  /**
+   * Returns whether the text's UTF-8 encoding exceeds the limit. Short text is not encoded, because
+   * a char takes at most three bytes.
+   */
   private static boolean isLonger(String text, int mostBytes) {
     return 3 * text.length() > mostBytes && Bytes.utf8(text).length() > mostBytes;
   }

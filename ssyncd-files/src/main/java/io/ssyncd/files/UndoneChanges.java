@@ -7,7 +7,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Finds undone deletions and changes of owner or mode. They have no content to preserve. */
+/**
+ * Finds local deletions and changes of owner or mode that the installation of a version has
+ * reverted. Such changes have no content to save in a conflict copy.
+ */
 public final class UndoneChanges {
   /** The state of a path that does not exist. */
   public static final String DELETED = "deleted";
@@ -32,7 +35,7 @@ public final class UndoneChanges {
         undone.put(now.path(), state(wanted));
       }
     }
-    // A deleted file that returns implies its directories.
+    // When a deleted file is restored, do not also report its restored parent directories.
     for (Map.Entry<String, String> each : Map.copyOf(undone).entrySet()) {
       undone.remove(TreeRules.parent(each.getKey()), DELETED);
     }
@@ -48,7 +51,8 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // Different content is preserved with its mode. A merge narrows a new path's mode by design.
+      // For a new path, different content is already saved with its mode in a conflict copy.
+      // Removed group and other bits are not reported, because the merge removes them deliberately.
       return Merge.sameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }
@@ -57,14 +61,19 @@ public final class UndoneChanges {
         || (lostGroup && !wanted.group().equals(before.group()));
   }
 
-  /** Returns {@link #DELETED}, or the mode and owner. The text is stored, compared and shown. */
+  /**
+   * Describes an entry by its mode and owner, or returns {@link #DELETED} for null. The text is
+   * stored on disk, compared and shown to operators.
+   */
   public static String state(@Nullable TreeEntry entry) {
     return entry == null
         ? DELETED
         : state(entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
   }
 
-  /** As {@link #state(TreeEntry)}, for a path that exists. */
+  /**
+   * Describes an existing path by its mode and owner, in the format of {@link #state(TreeEntry)}.
+   */
   public static String state(boolean link, int mode, String owner, String group) {
     return (link ? "" : String.format(Locale.ROOT, "mode %04o and ", mode))
         + "owner "

@@ -4,15 +4,16 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * A path whose local state is left out of this host's versions. They carry the entry of the live
- * version instead, or none if the path is new.
+ * A path whose local state is left out of the versions that this host publishes. Those versions
+ * carry the live version's entry instead, or no entry if the path is new.
  *
- * @param path relative to the set; it contains no control characters, so it is safe to print
+ * @param path relative to the file set's directory; it contains no control characters, so it is
+ *     safe to print
  */
 public record Withheld(String path, Cause cause) {
   private static final int MOST_NAMED = 5;
 
-  /** Why a path is withheld, and what the operator can do about it. */
+  /** Why a path is left out of published versions, and what the operator can do about it. */
   public enum Cause {
     OPEN("is still being written: close it, or exclude it"),
     CHANGING("keeps changing: wait until the writes stop, or exclude it"),
@@ -31,7 +32,7 @@ public record Withheld(String path, Cause cause) {
     }
   }
 
-  /** Names the first few paths with their causes, and counts the rest. */
+  /** Returns a message that lists the first few paths with their causes, and counts the rest. */
   public static String describe(List<Withheld> all) {
     String named =
         all.stream()
@@ -43,7 +44,10 @@ public record Withheld(String path, Cause cause) {
         : named;
   }
 
-  /** Returns the refusal for a caller that needs these paths too. The list must not be empty. */
+  /**
+   * Returns the exception for an operation that cannot proceed without the withheld paths. The list
+   * must not be empty.
+   */
   public static RefusedException refusal(String prefix, List<Withheld> all) {
     boolean temporary =
         all.stream().allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);

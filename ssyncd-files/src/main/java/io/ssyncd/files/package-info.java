@@ -1,6 +1,7 @@
 /**
- * File sets: directories that members hold equally. What they are made of; {@code tree} has them on
- * this host, {@code cluster} has their versions in the log and brings them to the others.
+ * The data model and interfaces of file sets, which are directories that are kept identical on
+ * several members. Start with {@link FileSets}. The package {@code tree} manages the directories on
+ * this host. The package {@code cluster} records versions in the Raft log and distributes them.
  */
 @NullMarked
 package io.ssyncd.files;

@@ -5,10 +5,10 @@ import java.net.UnknownHostException;
 import java.util.regex.Pattern;
 
 /**
- * A range of addresses as CIDR writes it, IPv4 or IPv6.
+ * An IPv4 or IPv6 address range in CIDR notation.
  *
- * @param network an address of the range
- * @param prefix how many of its leading bits count
+ * @param network any address within the range
+ * @param prefix the prefix length in bits
  */
 public record AddressRange(InetAddress network, int prefix) {
   private static final Pattern NUMERIC = Pattern.compile("[0-9.]+|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*");
@@ -21,9 +21,9 @@ public record AddressRange(InetAddress network, int prefix) {
   }
 
   /**
-   * Reads {@code 10.0.0.0/24}, {@code fd00::/8}, or one address.
+   * Parses a range such as {@code 10.0.0.0/24} or {@code fd00::/8}, or a single IP address.
    *
-   * @throws IllegalArgumentException naming what is wrong
+   * @throws IllegalArgumentException if the text is not a valid address or range
    */
   public static AddressRange parse(String text) {
     int slash = text.indexOf('/');
@@ -42,7 +42,9 @@ public record AddressRange(InetAddress network, int prefix) {
     }
   }
 
-  /** Whether an address lies in the range; an IPv4 address is in no IPv6 range. */
+  /**
+   * Returns whether the range contains the address. An IPv6 range never contains an IPv4 address.
+   */
   public boolean contains(InetAddress address) {
     byte[] mine = network.getAddress();
     byte[] other = address.getAddress();

@@ -13,9 +13,9 @@ import java.util.TreeSet;
 import java.util.UUID;
 
 /**
- * Collects mutations, in order, until a batch is full, and encodes them as an {@link Entry.Batch}.
- * Any single mutation fits into an empty batch. Not thread-safe; may be used again after {@link
- * #clear}.
+ * Collects mutations in order until a size limit is reached, and encodes them as an {@link
+ * Entry.Batch}. Any single mutation fits into an empty batch. Not thread-safe; reusable after
+ * {@link #clear}.
  */
 public final class BatchBuilder {
   private static final int FIRST_BYTES = 4 * 1024;
@@ -24,7 +24,7 @@ public final class BatchBuilder {
   private final int maxMutations;
   private final Map<Kind, Map<String, Integer>> positions = new EnumMap<>(Kind.class);
 
-  /** Codes of the kinds that not every release reads. */
+  /** The codes of the record kinds in this batch that older releases cannot decode. */
   private final SortedSet<Integer> forms = new TreeSet<>();
 
   private int scopeCount;
@@ -32,17 +32,17 @@ public final class BatchBuilder {
   private ByteBuffer mutations = ByteBuffer.allocate(FIRST_BYTES);
   private int count;
 
-  /** With the bounds of {@link EntryCodec}. */
+  /** Creates a builder with the maximum entry size and mutation count of {@link EntryCodec}. */
   public BatchBuilder() {
     this(EntryCodec.MAX_ENTRY_BYTES, EntryCodec.MAX_MUTATIONS);
   }
 
   /**
-   * With closer bounds.
+   * Creates a builder with custom limits.
    *
-   * @param maxBytes of a whole entry, {@link EntryCodec#MIN_BATCH_BYTES} to {@link
-   *     EntryCodec#MAX_ENTRY_BYTES}
-   * @param maxMutations 1 to {@link EntryCodec#MAX_MUTATIONS}
+   * @param maxBytes the maximum size of the encoded entry, from {@link EntryCodec#MIN_BATCH_BYTES}
+   *     to {@link EntryCodec#MAX_ENTRY_BYTES}
+   * @param maxMutations the maximum number of mutations, from 1 to {@link EntryCodec#MAX_MUTATIONS}
    */
   public BatchBuilder(int maxBytes, int maxMutations) {
     if (maxBytes < EntryCodec.MIN_BATCH_BYTES || maxBytes > EntryCodec.MAX_ENTRY_BYTES) {
@@ -58,10 +58,11 @@ public final class BatchBuilder {
   }
 
   /**
-   * Takes a mutation, if there is room for it.
+   * Adds a mutation if it fits into the batch.
    *
-   * @return false if the batch is full: nothing was taken
-   * @throws IllegalArgumentException if its farm or table has no lawful name; nothing was taken
+   * @return false if the batch is full and the mutation was not added
+   * @throws IllegalArgumentException if the mutation's farm or table name is invalid; the batch is
+   *     then unchanged
    */
   public boolean add(Mutation mutation) {
     if (count == maxMutations) {
@@ -99,17 +100,20 @@ public final class BatchBuilder {
 
   private static final byte[] NONE = {};
 
-  /** How many mutations were taken. */
+  /** Returns the number of mutations in the batch. */
   public int mutations() {
     return count;
   }
 
-  /** Whether none was. */
+  /** Returns whether the batch has no mutations. */
   public boolean isEmpty() {
     return count == 0;
   }
 
-  /** The most bytes that {@link #encode} would make of them, with the longest ingester's name. */
+  /**
+   * Returns an upper bound on the size in bytes of the result of {@link #encode}, assuming the
+   * longest possible member name.
+   */
   public int size() {
     return EntryCodec.MAX_BATCH_HEADER
         + EntryCodec.formBytes(forms.size())
@@ -117,7 +121,7 @@ public final class BatchBuilder {
         + mutations.position();
   }
 
-  /** Forgets what was taken. */
+  /** Removes all mutations, so that the builder can be reused. */
   public void clear() {
     positions.values().forEach(Map::clear);
     forms.clear();
@@ -128,11 +132,13 @@ public final class BatchBuilder {
   }
 
   /**
-   * The batch of what was taken; the builder keeps it, until {@link #clear}.
+   * Encodes the added mutations as a batch entry. The builder keeps the mutations until {@link
+   * #clear}.
    *
-   * @param ingester the member that proposes, 1 to {@link EntryCodec#MAX_MEMBER_BYTES} bytes
-   * @param epoch log index of its OPEN
-   * @param sequence 1 for the first batch of an epoch, then without gaps
+   * @param ingester the name of the proposing leader, 1 to {@link EntryCodec#MAX_MEMBER_BYTES}
+   *     bytes
+   * @param epoch the log index of that leader's {@link Entry.Open} entry
+   * @param sequence the batch's consecutive number within the epoch, starting at 1
    */
   public byte[] encode(String ingester, long epoch, long sequence) {
     byte[] name = EntryCodec.memberName(ingester);
@@ -149,11 +155,11 @@ public final class BatchBuilder {
   }
 
   /**
-   * What was taken, which must be puts, as a part of a restore; at most as large as {@link #encode}
-   * would make it.
+   * Encodes the added mutations, which must all be puts, as one part of a backup restore. The
+   * result is no larger than that of {@link #encode}.
    *
-   * @param request names the restore
-   * @param number 1 for the first part, then without gaps
+   * @param request the ID of the restore
+   * @param number the part's consecutive number, starting at 1
    */
   public byte[] encodePart(UUID request, int number) {
     return begin(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
@@ -169,11 +175,11 @@ public final class BatchBuilder {
   }
 
   /**
-   * What was taken, which must be deletes, as a step of a purge.
+   * Encodes the added mutations, which must all be deletes, as an {@link Entry.Purge} entry.
    *
-   * @param padding bytes that mean nothing, behind them; together at most {@link
+   * @param padding the number of zero bytes to append; the entry must not exceed {@link
    *     EntryCodec#MAX_ENTRY_BYTES}
-   * @param last whether it ends the purge
+   * @param last whether this is the final entry of the purge
    */
   public byte[] encodePurge(int padding, boolean last) {
     int length = EntryCodec.PURGE_HEADER + EntryCodec.formBytes(forms.size());
@@ -192,9 +198,12 @@ public final class BatchBuilder {
         .array();
   }
 
-  /** An entry up to its type; what is behind that has a header, scopes and mutations. */
+  /**
+   * Allocates a buffer for the complete log entry, and writes the leading fields up to and
+   * including the entry type.
+   */
   private ByteBuffer begin(int type, int header) {
-    // The header counts version and type, which begin() adds.
+    // Subtract the version and type bytes, because the codec adds them to the length itself.
     int length = header - 2 + scopes.position() + mutations.position();
     return EntryCodec.begin(forms, type, length);
   }
@@ -225,7 +234,10 @@ public final class BatchBuilder {
     return keyOf(mutation).kind();
   }
 
-  /** Without making a {@link Scope}: that would cost more than all the rest. */
+  /**
+   * Returns the mutation's farm, table or map name without creating a {@link Scope}, which would
+   * dominate the encoding time.
+   */
   private static String nameOf(Mutation mutation) {
     if (mutation instanceof Mutation.ClearScope clear) {
       return clear.scope().name();

@@ -9,8 +9,8 @@ import java.util.Arrays;
 import java.util.UUID;
 
 /**
- * Reads big-endian fields out of a part of an array. Never reads beyond that part, and allocates
- * nothing before the bytes for it are known to be there.
+ * Reads big-endian fields from a slice of a byte array. Each length is checked against the end of
+ * the slice before any memory is allocated.
  */
 final class ByteReader {
   private static final VarHandle SHORT = view(short[].class);
@@ -33,12 +33,12 @@ final class ByteReader {
     return MethodHandles.byteArrayViewVarHandle(type, ByteOrder.BIG_ENDIAN);
   }
 
-  /** Bytes read so far. */
+  /** Returns the number of bytes read so far. */
   int offset() {
     return at - start;
   }
 
-  /** Bytes not read yet. */
+  /** Returns the number of unread bytes. */
   int left() {
     return end - at;
   }
@@ -77,7 +77,7 @@ final class ByteReader {
     return longs;
   }
 
-  /** Text in UTF-8 behind a byte that counts it; other bytes than UTF-8 are an error. */
+  /** Reads a string with a one-byte length prefix, and rejects invalid UTF-8. */
   String text(String what) throws MalformedEntryException {
     int length = u8(what);
     int first = take(length, what);
@@ -91,7 +91,7 @@ final class ByteReader {
     return text;
   }
 
-  /** Reads bytes that have to be zeros. */
+  /** Consumes {@code length} bytes, and throws if any of them is not zero. */
   void zeros(int length, String what) throws MalformedEntryException {
     int first = take(length, what);
     for (int i = first; i < first + length; i++) {
@@ -101,7 +101,7 @@ final class ByteReader {
     }
   }
 
-  /** Demands that nothing is left. */
+  /** Throws if any unread bytes remain. */
   void end() throws MalformedEntryException {
     if (at < end) {
       throw malformed("the data has " + (end - at) + " unexpected trailing bytes");

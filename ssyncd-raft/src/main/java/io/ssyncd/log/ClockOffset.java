@@ -3,12 +3,12 @@ package io.ssyncd.log;
 import java.time.Duration;
 
 /**
- * An estimate of another member's wall clock.
+ * The estimated offset between another member's wall clock and the local wall clock.
  *
- * @param ahead how far it is ahead of ours; negative if it is behind
- * @param error how far off that may be at most, as long as nobody sets a clock
+ * @param ahead how far the other clock is ahead; negative if it is behind
+ * @param error the maximum error of the estimate, provided that neither clock is stepped
  */
 public record ClockOffset(Duration ahead, Duration error) {
-  /** The same clock. */
+  /** An offset of zero with no estimation error. */
   public static final ClockOffset NONE = new ClockOffset(Duration.ZERO, Duration.ZERO);
 }

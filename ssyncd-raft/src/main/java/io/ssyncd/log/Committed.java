@@ -1,10 +1,10 @@
 package io.ssyncd.log;
 
 /**
- * An entry that a majority holds and that this member's own state machine has applied or will
- * apply.
+ * The result of a successful proposal. A quorum has stored the entry, and the local state machine
+ * has applied it or will apply it.
  *
- * @param index the entry's place in the log
- * @param outcome what the state machine answered
+ * @param index the entry's log index
+ * @param outcome the result of applying the entry to the state machine
  */
 public record Committed(long index, Outcome outcome) {}

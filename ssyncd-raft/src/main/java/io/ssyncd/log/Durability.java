@@ -1,9 +1,14 @@
 package io.ssyncd.log;
 
-/** When an entry counts as kept by a member. */
+/** Specifies when a member may acknowledge a log entry as stored. */
 public enum Durability {
-  /** When it is on the disk: survives a loss of power. */
+  /**
+   * Acknowledges an entry after it is synced to disk, so that the entry survives a power failure.
+   */
   FSYNC,
-  /** When the operating system has it: survives the death of the process. */
+  /**
+   * Acknowledges an entry once it is in the page cache, so that the entry survives a process crash
+   * but not a power failure.
+   */
   OS
 }

@@ -10,28 +10,28 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is committed to the log. Every member applies every entry, in the same order; an entry says
- * all that its application depends on, so that all come to the same table.
+ * An entry of the replicated log. Every member applies every entry in the same order. Applying an
+ * entry is deterministic, so all members reach the same replicated state.
  */
 public sealed interface Entry {
   /**
-   * The first entry of a leader's term. Its log index becomes the epoch; batches of an older one
-   * change nothing from then on.
+   * The first entry that a new leader proposes. Its log index becomes the current epoch, and
+   * batches from older epochs are ignored from then on.
    *
-   * @param ingester the member that was elected
-   * @param request names this attempt, so that the proposer knows its own OPEN from an earlier one
-   *     that committed late
+   * @param ingester the name of the new leader
+   * @param request a unique ID, by which the proposer distinguishes this entry from an earlier
+   *     attempt that committed late
    */
   record Open(String ingester, UUID request) implements Entry {}
 
   /**
-   * What the leader's sources saw. Applied only if ingester and epoch are those of the newest OPEN
-   * and the sequence is the next one.
+   * Record changes that the leader read from its local proxy or kernel. A batch is applied only if
+   * its leader and epoch match the latest {@link Open} entry and it has the next sequence number.
    *
-   * @param ingester the member that proposes
-   * @param epoch log index of its OPEN
-   * @param sequence 1 for the first batch of an epoch, then without gaps
-   * @param mutations at most {@link EntryCodec#MAX_MUTATIONS}, in order
+   * @param ingester the name of the proposing leader
+   * @param epoch the log index of that leader's {@link Open} entry
+   * @param sequence the batch's consecutive number within the epoch, starting at 1
+   * @param mutations the changes in order, at most {@link EntryCodec#MAX_MUTATIONS}
    */
   record Batch(String ingester, long epoch, long sequence, List<Mutation> mutations)
       implements Entry {
@@ -41,44 +41,49 @@ public sealed interface Entry {
   }
 
   /**
-   * An operator's wish, outside the ingester's fence; applied once however often it was proposed.
+   * An operator's command. It is valid in any epoch, and is applied only once even if it is
+   * proposed repeatedly.
    *
-   * @param request names the wish
-   * @param operation what is wanted
+   * @param request the unique ID by which duplicates are detected
+   * @param operation the operation to perform
    */
   record Command(UUID request, Operation operation) implements Entry {}
 
   /**
-   * Makes every member note its digest at this entry's index, so that digests can be compared.
+   * Makes every member record the digest of its replicated state at this entry's index, so that the
+   * digests can be compared.
    *
-   * @param request names the comparison
+   * @param request the ID of the comparison
    */
   record Mark(UUID request) implements Entry {}
 
   /**
-   * A step of a restore, which replaces all records by those of a saved table. The parts gather
-   * beside the table, which stays as it is until the END puts them in its place, all at once.
+   * One step of restoring a backup, which replaces all records. The backup's records are staged
+   * separately, and {@link RestoreStep.End} swaps them in atomically.
    *
-   * @param request names the restore
-   * @param step what is done
+   * @param request the ID of the restore
+   * @param step the step to perform
    */
   record Restore(UUID request, RestoreStep step) implements Entry {}
 
-  /** The steps of a {@link Restore}: a BEGIN, parts, an END. */
+  /**
+   * A step of a {@link Restore}. The sequence is {@link Begin}, any number of {@link Part} steps,
+   * then {@link End}.
+   */
   sealed interface RestoreStep {
     /**
-     * Begins; what an earlier restore had gathered is dropped.
+     * Starts a backup restore, and discards the records staged by any earlier restore.
      *
-     * @param savedAtMs when the table was saved, milliseconds since 1970: records that changed
-     *     after that win over it
+     * @param savedAtMs when the backup was saved, in milliseconds since 1970; records that changed
+     *     later take precedence over the backup
      */
     record Begin(long savedAtMs) implements RestoreStep {}
 
     /**
-     * Some records.
+     * Stages some of the backup's records.
      *
-     * @param number 1 for the first part, then without gaps
-     * @param records at most {@link EntryCodec#MAX_MUTATIONS}
+     * @param number the part's consecutive number, starting at 1
+     * @param records the records, at most {@link EntryCodec#MAX_MUTATIONS}
      */
     record Part(int number, List<Mutation> records) implements RestoreStep {
       public Part {
@@ -87,28 +92,31 @@ public sealed interface Entry {
     }
 
     /**
-     * Puts the parts in the table's place, if they are whole. Batches of the epoch so far change
-     * nothing after that: whoever leads opens a new one, and writes its sinks before it ingests.
+     * Replaces the replicated state with the staged records if they are complete. This ends the
+     * current epoch: the leader opens a new one, and writes the records to its proxy and kernel
+     * before it ingests again.
      *
-     * @param parts how many there were
-     * @param records how many these hold
-     * @param digest of these records
+     * @param parts the expected number of parts
+     * @param records the expected total number of records
+     * @param digest the expected digest of those records
      */
     record End(int parts, long records, long digest) implements RestoreStep {}
 
-    /** Drops what was gathered; the table stays as it is. */
+    /**
+     * Cancels the restore. The staged records are discarded and the replicated state is unchanged.
+     */
     record Abandon() implements RestoreStep {}
   }
 
   /**
-   * A step of a purge, by which what is known of somebody leaves the cluster for good: deletes,
-   * then padding, then the last one, upon which every member takes a snapshot. The padding moves
-   * the log on into files that hold nothing of what was before, so that the snapshot lets go of
-   * those that do.
+   * One step of a purge, which permanently erases a client's records, also from the log on disk. A
+   * purge consists of deletes, then padding, then a final entry at which every member takes a
+   * snapshot. The padding rolls the log over to a new segment, so that the snapshot can delete the
+   * segments with the purged data.
    *
-   * @param deletes which records, at most {@link EntryCodec#MAX_MUTATIONS}
-   * @param padding how many bytes that mean nothing it has behind them
-   * @param last whether it ends the purge
+   * @param deletes the records to delete, at most {@link EntryCodec#MAX_MUTATIONS}
+   * @param padding the number of zero bytes after the deletes
+   * @param last whether this is the final entry of the purge
    */
   record Purge(List<Mutation> deletes, int padding, boolean last) implements Entry {
     public Purge {
@@ -117,10 +125,11 @@ public sealed interface Entry {
   }
 
   /**
-   * What one of the state machines beside the table is told; the table stays as it is.
+   * An entry for an additional state machine, such as the one for file sets. It does not change the
+   * replicated records.
    *
-   * @param service the state machine's code, {@link EntryCodec#FIRST_SERVICE} to 255
-   * @param content what it makes of it
+   * @param service the state machine's code, from {@link EntryCodec#FIRST_SERVICE} to 255
+   * @param content the payload, which only that state machine interprets
    */
   record Service(int service, Bytes content) implements Entry {
     public Service {
@@ -131,19 +140,25 @@ public sealed interface Entry {
     }
   }
 
-  /** What operators can wish for. */
+  /** An operation that an operator can request through a {@link Command} entry. */
   sealed interface Operation {
-    /** Whoever leads ingests this feed from now on. */
+    /**
+     * Enables replication of a farm or a group of tables or maps, on the current leader and all
+     * later ones.
+     */
     record StartFeed(Feed feed) implements Operation {}
 
-    /** Nobody ingests this feed from now on; its records stay. */
+    /**
+     * Disables replication of a farm or a group of tables or maps. The records already replicated
+     * are kept.
+     */
     record StopFeed(Feed feed) implements Operation {}
 
     /**
-     * Drops records.
+     * Deletes records from the replicated state.
      *
-     * @param kind of this kind
-     * @param scope of this farm or table alone; null for all of the kind
+     * @param kind the record kind to delete
+     * @param scope the farm, table or map to clear, or null for all records of the kind
      */
     record Clear(Kind kind, @Nullable Scope scope) implements Operation {}
   }

@@ -13,60 +13,74 @@ import java.util.TreeSet;
 import java.util.UUID;
 
 /**
- * {@link Entry} as bytes. Big-endian; names are UTF-8 behind a byte that counts them:
+ * Encodes and decodes {@link Entry} values. Numbers are big-endian, and names are UTF-8 with a
+ * one-byte length prefix.
  *
- * <pre>
- * entry:     version u8 = 1 | type u8 | by type, see below
- *            version u8 = 2 | n u8, form u8[n], n at least 1 | type u8 | by type
- * OPEN 1     ingester name | request u64 u64
- * BATCH 2    ingester name | epoch i64 | sequence i64 | s u16 | m u16 | scope[s] | mutation[m]
- * COMMAND 3  request u64 u64 | operation
- * MARK 4     request u64 u64
- * RESTORE 5  request u64 u64 | step
- * PURGE 6    last u8 (0 or 1) | s u16 | m u16 | scope[s] | mutation[m], which are deletes
- *            | p u32 | zero[p]
- * SERVICE 7  content to the end                   (version 2 alone)
- * scope:     kind u8 | name
- * mutation:  what u8 (1 put, 2 delete, 3 clear scope) | position of its scope u16
- *            | put: record | delete: key             (both as {@link RecordCodec} has them)
- * operation: 1 start, 2 stop: kind u8 | name of the feed
- *            3 clear: kind u8 | 0 u8, or 1 u8 and the scope's name
- * step:      1 begin: savedAtMs i64
- *            2 part: number u32 | s u16 | m u16 | scope[s] | mutation[m], which are puts
- *            3 end: parts u32 | records i64 | digest u64
- *            4 abandon
- * </pre>
+ * <p>An entry starts with {@code version u8 = 1 | type u8}, or with {@code version u8 = 2 | n u8 |
+ * form u8[n] | type u8}, where n is at least 1. The rest depends on the type:
  *
- * <p>Every length is checked against its bound and against the bytes that are there, before
- * anything is allocated for it; an entry ends where its last field does.
+ * <ul>
+ *   <li>1, OPEN: {@code ingester name | request u64 u64}
+ *   <li>2, BATCH: {@code ingester name | epoch i64 | sequence i64 | s u16 | m u16 | scope[s] |
+ *       mutation[m]}
+ *   <li>3, COMMAND: {@code request u64 u64 | operation}
+ *   <li>4, MARK: {@code request u64 u64}
+ *   <li>5, RESTORE: {@code request u64 u64 | step}
+ *   <li>6, PURGE: {@code last u8 (0 or 1) | s u16 | m u16 | scope[s] | mutation[m] | p u32 |
+ *       zero[p]}, with deletes only
+ *   <li>7, SERVICE (version 2 only): the payload, up to the end of the entry
+ * </ul>
  *
- * <p>A form is what a member has to know to apply the entry: the code of a {@link Kind} that is not
- * {@linkplain Kind#isReadByAll read by all}, or that of a state machine beside the table, from
- * {@link #FIRST_SERVICE} on. An entry that has any names them all at its head, so that a member
- * that lacks one halts and says which ({@link UnsupportedEntryException}), instead of taking the
- * entry for a malformed one, which it would skip while others apply it. No entry is proposed before
- * all members can read its forms. Whatever else changes these bytes gets a new version or type.
+ * <p>The nested structures are:
+ *
+ * <ul>
+ *   <li>scope: {@code kind u8 | name}
+ *   <li>mutation: {@code code u8 | scope index u16}, followed by a record for code 1 (put), a key
+ *       for code 2 (delete), or nothing for code 3 (clear scope); see {@link RecordCodec}
+ *   <li>operation: code 1 (start) or 2 (stop) with {@code kind u8 | feed name}; code 3 (clear) with
+ *       {@code kind u8 | hasScope u8}, then the scope name if the flag is 1
+ *   <li>step: code 1 (begin) with {@code savedAtMs i64}; code 2 (part) with {@code number u32 | s
+ *       u16 | m u16 | scope[s] | mutation[m]}, puts only; code 3 (end) with {@code parts u32 |
+ *       records i64 | digest u64}; code 4 (abandon)
+ * </ul>
+ *
+ * <p>Every length is checked against its limit and the remaining bytes before memory is allocated.
+ * Trailing bytes are an error.
+ *
+ * <p>A form is a format extension that a member must support to apply the entry. It is either the
+ * code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by all releases}, or
+ * the code of an additional state machine, from {@link #FIRST_SERVICE} upwards. The header lists
+ * the entry's forms, so that a member that lacks one halts with {@link UnsupportedEntryException}.
+ * Otherwise that member would skip the entry as malformed while others apply it. An entry is
+ * proposed only when all members support its forms. Any other format change needs a new version or
+ * type.
  */
 public final class EntryCodec {
-  /** Of entries that every release reads. */
+  /** The format version of entries that every release can decode. */
   public static final int VERSION = 1;
 
-  /** Of entries that name forms, and the newest that this release reads. */
+  /**
+   * The format version of entries whose header lists format extensions (forms). This release
+   * decodes no later version.
+   */
   public static final int VERSION_WITH_FORMS = 2;
 
-  /** The least code of a state machine beside the table; those below are of kinds. */
+  /** The lowest code of an additional state machine. Lower codes identify record kinds. */
   public static final int FIRST_SERVICE = 128;
 
-  /** The longest entry. The log takes 160 KB; its readers buffer twice that. */
+  /**
+   * The maximum size of an encoded entry. It is below the log storage's limit of 160 KiB, of which
+   * each log reader buffers twice as much.
+   */
   public static final int MAX_ENTRY_BYTES = 128 * 1024;
 
-  /** The most mutations of a batch. */
+  /** The maximum number of mutations in one batch. */
   public static final int MAX_MUTATIONS = 4096;
 
-  /** The most farms and tables of a batch. */
+  /** The maximum number of distinct farms, tables and maps in one batch. */
   public static final int MAX_SCOPES = 512;
 
-  /** The longest name of a member. */
+  /** The maximum length of a member name in UTF-8 bytes. */
   public static final int MAX_MEMBER_BYTES = 255;
 
   static final int OPEN = 1;
@@ -90,25 +104,28 @@ public final class EntryCodec {
   static final int STOP_FEED = 2;
   static final int CLEAR = 3;
 
-  /** A batch before its scopes, with the longest name of an ingester. */
+  /** The size in bytes of a batch entry's header with the longest possible member name. */
   static final int MAX_BATCH_HEADER = 2 + 1 + MAX_MEMBER_BYTES + 8 + 8 + 2 + 2;
 
-  /** A part of a restore before its scopes. */
+  /** The header size in bytes of an entry that carries one part of a backup restore. */
   static final int PART_HEADER = 2 + 16 + 1 + 4 + 2 + 2;
 
-  /** A step of a purge without its scopes, mutations and padding. */
+  /** The size in bytes of a purge entry, excluding its scopes, mutations and padding. */
   static final int PURGE_HEADER = 2 + 1 + 2 + 2 + 4;
 
-  /** What a batch needs to hold any one mutation. */
+  /** The smallest batch size limit at which any single mutation still fits. */
   public static final int MIN_BATCH_BYTES =
       MAX_BATCH_HEADER + 2 + Scope.MAX_TABLE_BYTES + 3 + RecordCodec.MAX_RECORD_BYTES;
 
-  /** The most that one entry tells a state machine beside the table. */
+  /** The maximum payload size of an {@link Entry.Service} entry. */
   public static final int MAX_SERVICE_BYTES = MAX_ENTRY_BYTES - 4;
 
   private EntryCodec() {}
 
-  /** The forms that an entry names, see above; none of one that every release reads. */
+  /**
+   * Returns the format extensions (forms) listed in an encoded entry's header. The set is empty for
+   * a version 1 entry.
+   */
   public static Set<Integer> forms(byte[] entry) {
     if (entry.length < 2 || entry[0] != VERSION_WITH_FORMS) {
       return Set.of();
@@ -122,9 +139,9 @@ public final class EntryCodec {
   }
 
   /**
-   * An entry as bytes, at most {@link #MAX_ENTRY_BYTES}.
+   * Encodes an entry into at most {@link #MAX_ENTRY_BYTES} bytes.
    *
-   * @throws IllegalArgumentException if a bound is passed, or a name is none
+   * @throws IllegalArgumentException if a limit is exceeded or a name is invalid
    */
   public static byte[] encode(Entry entry) {
     if (entry instanceof Entry.Batch batch) {
@@ -153,19 +170,20 @@ public final class EntryCodec {
   }
 
   /**
-   * The entry that the bytes stand for.
+   * Decodes an entry.
    *
-   * @throws MalformedEntryException if they stand for none
-   * @throws UnsupportedEntryException if a newer release wrote them; must not be skipped
+   * @throws MalformedEntryException if the bytes are not a valid entry
+   * @throws UnsupportedEntryException if a newer release wrote the entry; the caller must not skip
+   *     it
    */
   public static Entry decode(byte[] entry) throws MalformedEntryException {
     return decode(entry, new Interner());
   }
 
   /**
-   * As {@link #decode(byte[])}.
+   * Decodes an entry like {@link #decode(byte[])}.
    *
-   * @param interner shares names and addresses among the records of many entries
+   * @param interner deduplicates names and addresses across the records of many entries
    */
   public static Entry decode(byte[] entry, Interner interner) throws MalformedEntryException {
     if (entry.length > MAX_ENTRY_BYTES) {
@@ -266,7 +284,10 @@ public final class EntryCodec {
     return begin(Set.of(), type, length);
   }
 
-  /** An entry up to its type, with room for {@code length} bytes more. */
+  /**
+   * Allocates an entry's buffer and writes the header up to the entry type, leaving {@code length}
+   * bytes for the body.
+   */
   static ByteBuffer begin(Set<Integer> forms, int type, int length) {
     ByteBuffer to = ByteBuffer.allocate(2 + formBytes(forms.size()) + length);
     if (forms.isEmpty()) {
@@ -278,7 +299,7 @@ public final class EntryCodec {
     return to.put((byte) type);
   }
 
-  /** How much longer an entry is that names so many forms. */
+  /** Returns the number of header bytes needed to list the given number of format extensions. */
   static int formBytes(int forms) {
     return forms == 0 ? 0 : 1 + forms;
   }
@@ -308,7 +329,7 @@ public final class EntryCodec {
     return bytes;
   }
 
-  /** The bytes of a name that reads the same when it comes back. */
+  /** Encodes a name as UTF-8, and rejects a name that would not decode to the same string. */
   static byte[] utf8(String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (!new String(bytes, StandardCharsets.UTF_8).equals(name)) {

@@ -10,10 +10,11 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one entry; {@link EntryCodec} says how its bytes lie. */
+/** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
 final class EntryDecoder {
   /**
-   * The shortest scope and the shortest mutation: so many of them need that many bytes at least.
+   * The minimum encoded size of a scope or mutation, used to check a declared count against the
+   * remaining bytes.
    */
   private static final int LEAST_BYTES = 3;
 
@@ -32,7 +33,8 @@ final class EntryDecoder {
       from.end();
       return entry;
     } catch (IllegalArgumentException refusal) {
-      // What makes a name, a feed or a kind lawful is known to their constructors alone.
+      // The value classes validate their arguments in their constructors. Report a rejected value
+      // as a malformed entry.
       throw new MalformedEntryException(from.offset(), refusal);
     }
   }
@@ -69,7 +71,10 @@ final class EntryDecoder {
     }
   }
 
-  /** What the entry names at its head: whoever lacks one of them must not skip it. */
+  /**
+   * Reads the format extensions listed in the entry's header. An unknown record kind throws {@link
+   * UnsupportedEntryException}, because the entry must not be skipped.
+   */
   private Set<Integer> forms() throws MalformedEntryException {
     int count = from.u8("number of forms");
     Set<Integer> all = new HashSet<>();
@@ -92,7 +97,10 @@ final class EntryDecoder {
     return new Entry.Service(forms.iterator().next(), from.bytes(from.left(), "content"));
   }
 
-  /** One that every release reads, or that the entry names at its head. */
+  /**
+   * Reads a record kind, which must be supported by all releases or be declared in the entry's
+   * header.
+   */
   private Kind kind() throws MalformedEntryException {
     Kind kind = Kind.ofCode(from.u8("kind"));
     if (!kind.isReadByAll() && !forms.contains(kind.code())) {

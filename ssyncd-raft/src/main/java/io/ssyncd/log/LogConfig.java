@@ -11,20 +11,22 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * All that a log has to be told.
+ * The configuration of one member's replicated log.
  *
- * @param member this member's name, one of {@code members}
- * @param directory a directory of its own, made if missing
- * @param cluster the cluster's name; members of another one are refused
- * @param members all members by name
- * @param electionTimeout how long a silent leader is waited for
- * @param heartbeat how often a leader speaks; well below the election timeout
- * @param durability when an entry counts as kept
- * @param tls how members prove who they are; empty: they talk in plain text and are believed
- * @param allow who may connect beside the members' own addresses
- * @param pairing how members find together that no file names; empty: by the members above alone
- * @param key what members in plain text prove to each other that they hold; empty: that of {@code
- *     pairing}, if there is one
+ * @param member this member's name, a key of {@code members}
+ * @param directory a directory used only by this log, created if missing
+ * @param cluster the cluster's name; members of other clusters are rejected
+ * @param members the addresses of all members, by name
+ * @param electionTimeout how long a follower waits without leader contact before it starts an
+ *     election
+ * @param heartbeat the leader's heartbeat interval, well below the election timeout
+ * @param durability when an entry may be acknowledged as stored
+ * @param tls the certificates for mutual TLS, or empty for plain text
+ * @param allow address ranges that may connect in addition to the members' addresses
+ * @param pairing the settings for automatic joining in pair mode, or empty to use only {@code
+ *     members}
+ * @param key the shared key that authenticates plain-text connections; if empty, the key of {@code
+ *     pairing} is used, if any
  */
 public record LogConfig(
     String member,
@@ -39,13 +41,13 @@ public record LogConfig(
     Optional<Pairing> pairing,
     Optional<SharedKey> key) {
 
-  /** As many as consensus is good for; also the bound of what the log keeps of its members. */
+  /** The maximum cluster size. It also bounds the size of the stored member list. */
   public static final int MAX_MEMBERS = 31;
 
-  /** {@link #electionTimeout} where nobody says otherwise. */
+  /** The default {@link #electionTimeout}. */
   public static final Duration ELECTION_TIMEOUT = Duration.ofMillis(500);
 
-  /** {@link #heartbeat} where nobody says otherwise. */
+  /** The default {@link #heartbeat} interval. */
   public static final Duration HEARTBEAT = Duration.ofMillis(100);
 
   public LogConfig {
@@ -65,7 +67,7 @@ public record LogConfig(
     }
   }
 
-  /** Without a key of its own. */
+  /** Creates a configuration that uses no shared key except that of {@code pairing}. */
   public LogConfig(
       String member,
       Path directory,
@@ -91,7 +93,9 @@ public record LogConfig(
         Optional.empty());
   }
 
-  /** In plain text, and with nobody but the members allowed to connect. */
+  /**
+   * Creates a plain-text configuration that accepts connections only from the members' addresses.
+   */
   public LogConfig(
       String member,
       Path directory,
@@ -113,28 +117,28 @@ public record LogConfig(
         Optional.empty());
   }
 
-  /** The same with the defaults of the daemon: what is acknowledged is on the disks. */
+  /** Creates a configuration with the daemon's default timeouts and {@link Durability#FSYNC}. */
   public LogConfig(
       String member, Path directory, String cluster, SortedMap<String, MemberAddress> members) {
     this(member, directory, cluster, members, ELECTION_TIMEOUT, HEARTBEAT, Durability.FSYNC);
   }
 
-  /** The same, over TLS. */
+  /** Returns a copy that uses mutual TLS. */
   public LogConfig withTls(TlsFiles files) {
     return with(Optional.of(files), allow, pairing, key);
   }
 
-  /** The same, with others allowed to connect. */
+  /** Returns a copy that also accepts connections from the given address ranges. */
   public LogConfig withAllow(List<AddressRange> ranges) {
     return with(tls, ranges, pairing, key);
   }
 
-  /** The same, of a cluster whose members find together by themselves. */
+  /** Returns a copy that lets a second member join automatically (pair mode). */
   public LogConfig withPairing(Pairing how) {
     return with(tls, allow, Optional.of(how), key);
   }
 
-  /** The same, of members that share a key. */
+  /** Returns a copy in which members authenticate each other with the given shared key. */
   public LogConfig withKey(SharedKey shared) {
     return with(tls, allow, pairing, Optional.of(shared));
   }
@@ -159,35 +163,36 @@ public record LogConfig(
   }
 
   /**
-   * How members find together that no file names: the first that introduces itself to a cluster of
-   * one is taken in without an operator's word, all others with one.
+   * The settings for pair mode, in which no configuration file lists the members. The first host
+   * that asks to join a single-member cluster is added automatically; an operator must add any
+   * others.
    *
-   * @param key what members prove to each other that they hold; empty: they are believed
-   * @param alone whether this start makes a cluster of its own of what the directory holds: whoever
-   *     else was a member is none any more, and is refused, for the cluster has another name
+   * @param key the shared key that authenticates members, or empty for no authentication
+   * @param alone whether this start turns the existing data into a new single-member cluster; the
+   *     cluster then has a new name, so former members are rejected
    */
   public record Pairing(Optional<SharedKey> key, boolean alone) {}
 
   /**
-   * Where a member listens.
+   * The address on which a member listens for other members.
    *
-   * @param host a name or an address
-   * @param port 1 to 65535
-   * @param witness whether it votes only, without sources and sinks
+   * @param host a host name or IP address
+   * @param port the TCP port, from 1 to 65535
+   * @param witness whether the member only votes and never serves clients
    */
   public record MemberAddress(String host, int port, boolean witness) {
-    /** Of a member that has sources and sinks. */
+    /** Creates the address of a member that is not a witness. */
     public MemberAddress(String host, int port) {
       this(host, port, false);
     }
 
-    /** As the configuration writes it: {@code host:port}, an IPv6 address in brackets. */
+    /** Formats the address as {@code host:port}, with an IPv6 address in brackets. */
     public String text() {
       return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
     }
   }
 
-  /** This member's own address. */
+  /** Returns the local member's address. */
   public MemberAddress self() {
     return Objects.requireNonNull(
         members.get(member), "this member is missing from the member list");

@@ -3,19 +3,19 @@ package io.ssyncd.log;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Reads the committed entries that a member still has, from the oldest on. For one thread at a
- * time; does not hold the log from being written, nor from being cut.
+ * Reads the committed entries in the local log, oldest first. A cursor does not block appends or
+ * log compaction. Not thread-safe.
  */
 public interface LogCursor extends AutoCloseable {
   /**
-   * Reads on, by about as much as the log can read without being late for anything else.
+   * Reads the next slice of entries. A slice is small enough not to delay Raft heartbeats.
    *
-   * @return what comes next, which may hold no entry; or {@link LogUnavailableException} if the log
-   *     is closed
+   * @return the slice, which may be empty; fails with {@link LogUnavailableException} if the log is
+   *     closed
    */
   CompletableFuture<LogSlice> next();
 
-  /** Lets go of the log's files. */
+  /** Releases the log segments that this cursor has open. */
   @Override
   void close();
 }

@@ -1,17 +1,18 @@
 package io.ssyncd.log;
 
 /**
- * What a log takes on this member's disk.
+ * Disk usage statistics of the local Raft log.
  *
- * @param segments files of the log
- * @param logBytes what they take; they have their full size from the beginning
- * @param snapshotIndex the last entry in the newest snapshot; 0 if there is none
- * @param snapshotBytes what that takes
- * @param snapshotAtMs when it was taken or received, milliseconds since 1970; 0 if there is none
+ * @param segments the number of log segments
+ * @param logBytes the total size of the segments, each of which is created at its full size
+ * @param snapshotIndex the last log index in the latest snapshot, or 0 without a snapshot
+ * @param snapshotBytes the size of that snapshot
+ * @param snapshotAtMs when that snapshot was taken or received, in milliseconds since 1970, or 0
+ *     without a snapshot
  */
 public record LogFigures(
     int segments, long logBytes, long snapshotIndex, long snapshotBytes, long snapshotAtMs) {
 
-  /** Of a log that keeps nothing on a disk. */
+  /** The statistics of a log that stores nothing on disk. */
   public static final LogFigures NONE = new LogFigures(0, 0, 0, 0, 0);
 }

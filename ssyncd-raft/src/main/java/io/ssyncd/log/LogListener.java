@@ -2,28 +2,31 @@ package io.ssyncd.log;
 
 import org.jspecify.annotations.Nullable;
 
-/** Hears of changes. Called by the log's threads, one call at a time; must return at once. */
+/**
+ * Receives Raft state changes. The log's threads call one method at a time, and the methods must
+ * not block.
+ */
 public interface LogListener {
   /**
-   * This member's role changed.
+   * Called when this member's Raft role changes.
    *
    * @param role the new role
-   * @param term the term that it holds in
+   * @param term the current term
    */
   void roleChanged(Role role, long term);
 
   /**
-   * Another member leads, or nobody is known to.
+   * Called when the known leader changes.
    *
-   * @param leader its name; null if unknown
-   * @param term the term it leads in
+   * @param leader the leader's name, or null if no leader is known
+   * @param term the current term
    */
   void leaderChanged(@Nullable String leader, long term);
 
   /**
-   * The log halted and will not come back in this process.
+   * Called when the log has stopped after a fatal error. The log does not restart in this process.
    *
-   * @param reason for people: what happened, and what to do
+   * @param reason a message for the operator with the cause and the remedy
    */
   void halted(String reason);
 }

@@ -3,17 +3,17 @@ package io.ssyncd.log;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member as this one sees it.
+ * The local member's view of one cluster member.
  *
- * @param name its name
- * @param address host:port of its log
- * @param witness whether it votes only, without sources and sinks
- * @param voter whether it votes; a new member does once it has caught up
- * @param role its role; of others only LEADER and FOLLOWER are known
- * @param reachable whether it answered lately (this member itself always is)
- * @param clock how far its wall clock is ahead of ours; null if it never answered
- * @param notice what it last published, see {@link ReplicatedLog#publish}; null if it never
- *     answered
+ * @param name the member's name
+ * @param address the member's Raft address as host:port
+ * @param witness whether the member only votes and never serves clients
+ * @param voter whether the member votes; a new member votes once it has caught up
+ * @param role the member's role, which is only ever LEADER or FOLLOWER for a remote member
+ * @param reachable whether the member responded recently; always true for the local member
+ * @param clock the offset of the member's wall clock, or null if it never responded
+ * @param notice the member's latest status message (see {@link ReplicatedLog#publish}), or null if
+ *     none was received
  */
 public record LogMember(
     String name,

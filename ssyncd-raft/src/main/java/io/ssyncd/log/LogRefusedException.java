@@ -1,18 +1,19 @@
 package io.ssyncd.log;
 
 /**
- * The log refuses to start: its directory, its address or its cluster is not what the configuration
- * says. The message names which, and what to do. Trying again without a change is of no use.
+ * Thrown when the log cannot start because its directory, address or cluster is unusable or does
+ * not match the configuration. The message gives the cause and the remedy. A retry fails until the
+ * cause is fixed.
  */
 public final class LogRefusedException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** With what is wrong and what to do. */
+  /** Creates an exception whose message gives the problem and the remedy. */
   public LogRefusedException(String message) {
     super(message);
   }
 
-  /** With what is wrong, what to do, and the cause. */
+  /** Creates an exception with a cause and a message that gives the problem and the remedy. */
   public LogRefusedException(String message, Throwable cause) {
     super(message, cause);
   }

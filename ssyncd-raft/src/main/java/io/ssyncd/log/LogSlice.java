@@ -3,13 +3,13 @@ package io.ssyncd.log;
 import java.util.List;
 
 /**
- * A part of the log, without what the log keeps there for itself.
+ * A range of committed log entries, without Raft's internal entries.
  *
- * @param begin the index at which it begins; larger than where the part before it ended if the log
- *     was cut meanwhile
- * @param next the index at which the next part begins
- * @param end whether there is no more for now
- * @param entries in their order
+ * @param begin the first index of the range; it exceeds the previous slice's {@code next} if the
+ *     log was compacted in between
+ * @param next the index at which the next slice begins
+ * @param end whether the slice reaches the current commit index
+ * @param entries the entries in log order
  */
 public record LogSlice(long begin, long next, boolean end, List<LoggedEntry> entries) {
   public LogSlice {

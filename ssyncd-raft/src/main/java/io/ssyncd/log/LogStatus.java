@@ -3,16 +3,16 @@ package io.ssyncd.log;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where this member's log stands.
+ * The Raft state of the local member.
  *
  * @param role this member's role
- * @param leader the leader's name; null if unknown
+ * @param leader the leader's name, or null if unknown
  * @param term the current term
- * @param commitIndex the last index this member knows to be committed
- * @param appliedIndex the last index this member's state machine has seen
- * @param quorum whether a majority is in reach and entries are committed: for the leader, answers
- *     of a majority within two election timeouts; for others, a leader that is heard; and for all,
- *     an entry that was committed in this term, not long ago
+ * @param commitIndex the highest index that this member knows to be committed
+ * @param appliedIndex the highest index applied to the local state machine
+ * @param quorum whether the cluster is making progress: an entry was recently committed in this
+ *     term, and within two election timeouts this member had contact with a majority (as leader) or
+ *     with the leader (as follower)
  */
 public record LogStatus(
     Role role,

@@ -1,19 +1,19 @@
 package io.ssyncd.log;
 
 /**
- * The log could not say in time whether an entry was committed, or that it can serve a barrier. A
- * proposal that ends so <b>may still be committed later</b>: propose the same bytes again, or rely
- * on the table to refuse them.
+ * Signals that a proposal or read barrier did not complete in time, for example without a quorum. A
+ * proposal that fails with this exception <b>may still be committed later</b>. The caller can
+ * propose the same bytes again, and rely on the state machine to reject a duplicate.
  */
 public final class LogUnavailableException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** With what was tried and for how long. */
+  /** Creates an exception whose message describes the failed request. */
   public LogUnavailableException(String message) {
     super(message);
   }
 
-  /** With what was tried and why it failed. */
+  /** Creates an exception with a description of the failed request and its cause. */
   public LogUnavailableException(String message, Throwable cause) {
     super(message, cause);
   }

@@ -1,9 +1,9 @@
 package io.ssyncd.log;
 
 /**
- * Something about this member's log that an operator should look at.
+ * A problem with the local Raft log that needs an operator's attention.
  *
- * @param code stable, for scripts: lower-case words joined by hyphens
- * @param text for people: what is wrong and what to do
+ * @param code a stable identifier for scripts, in lower-case words joined by hyphens
+ * @param text a description of the problem and the remedy
  */
 public record LogWarning(String code, String text) {}

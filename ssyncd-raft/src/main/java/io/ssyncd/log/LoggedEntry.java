@@ -1,11 +1,11 @@
 package io.ssyncd.log;
 
 /**
- * A committed entry that is still in the log.
+ * A committed entry that was read from the log.
  *
- * @param index its place
- * @param atMs when it was proposed, by the clock of the leader of that time: milliseconds since
- *     1970
- * @param entry its bytes; not to be changed
+ * @param index the entry's log index
+ * @param atMs when the entry was proposed, in milliseconds since 1970 on the clock of the leader at
+ *     that time
+ * @param entry the encoded entry, which must not be modified
  */
 public record LoggedEntry(long index, long atMs, byte[] entry) {}

@@ -1,8 +1,9 @@
 package io.ssyncd.log;
 
 /**
- * Bytes that are no entry: cut short, a length beyond its bound, a name that is none, bytes left
- * over. Every member finds the same fault in the same bytes, so the entry can be skipped.
+ * Thrown when bytes are not a valid log entry: they are truncated, or have an invalid length, an
+ * invalid name or trailing bytes. Every member detects the same error, so the entry can safely be
+ * skipped.
  */
 public final class MalformedEntryException extends Exception {
   private static final long serialVersionUID = 1L;
@@ -10,23 +11,23 @@ public final class MalformedEntryException extends Exception {
   private final int offset;
 
   /**
-   * With where and what.
+   * Creates an exception for an error at a byte offset.
    *
-   * @param offset of the byte at which the fault was seen
-   * @param what what is wrong there; no keys, they may be secrets
+   * @param offset the offset at which the error was detected
+   * @param what a description of the error; it must not contain session keys, which may be secret
    */
   public MalformedEntryException(int offset, String what) {
     super(what + " (at byte " + offset + ")");
     this.offset = offset;
   }
 
-  /** With where, what, and the refusal of the value's own constructor. */
+  /** Creates an exception for a decoded value that the value's constructor rejected. */
   MalformedEntryException(int offset, IllegalArgumentException refusal) {
     super(refusal.getMessage() + " (before byte " + offset + ")", refusal);
     this.offset = offset;
   }
 
-  /** The byte at which the fault was seen, counted from 0. */
+  /** Returns the zero-based byte offset at which the error was detected. */
   public int offset() {
     return offset;
   }

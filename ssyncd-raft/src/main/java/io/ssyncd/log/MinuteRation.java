@@ -4,9 +4,11 @@ import java.time.Duration;
 import java.util.OptionalLong;
 
 /**
- * How much of something that happens as often as others please is written to the log: so many in a
- * minute, each of them, and of the rest how many there were, with the next that is written. For
- * what always says the same there is {@link RepeatedFailure}. Thread-safe.
+ * A rate limiter for log messages that remote peers can trigger. It allows a fixed number of
+ * messages per minute, and counts the suppressed ones. For a message that is always the same, use
+ * {@link RepeatedFailure}. Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class MinuteRation {
   private static final Duration MINUTE = Duration.ofMinutes(1);
@@ -18,20 +20,20 @@ public final class MinuteRation {
   private long unsaid;
 
   /**
-   * Of something that has not happened yet.
+   * Creates a rate limiter for log messages.
    *
-   * @param most so many are written in a minute
+   * @param most the maximum number of messages per minute
    */
   public MinuteRation(int most) {
     this.most = most;
   }
 
   /**
-   * It happened.
+   * Records an event and decides whether to log it.
    *
-   * @param nowNanos as {@link System#nanoTime} tells it
-   * @return if it is to be written, how many before it were not and have not been counted in the
-   *     log yet; empty if it is not to be written
+   * @param nowNanos the current {@link System#nanoTime}
+   * @return empty if the message must be suppressed; otherwise the number of messages suppressed
+   *     since the last logged one
    */
   public synchronized OptionalLong toSay(long nowNanos) {
     if (!begun || nowNanos - beganNanos >= MINUTE.toNanos()) {

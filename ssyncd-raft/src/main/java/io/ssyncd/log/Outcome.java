@@ -1,22 +1,23 @@
 package io.ssyncd.log;
 
 /**
- * What the table made of an entry; the same on every member. The code is its byte on the wire. More
- * are added: a {@code switch} over them needs a {@code default}.
+ * The result of applying a log entry, which is the same on every member. Later releases may add
+ * constants, so a {@code switch} needs a {@code default}.
  */
 public enum Outcome {
-  /** It took effect. */
+  /** The entry took effect. */
   APPLIED(1),
-  /** It had been applied before; nothing changed. */
+  /** The entry had already been applied, so it was ignored. */
   DUPLICATE(2),
-  /** A batch of an epoch that is over, or of another ingester; nothing changed. */
+  /** The batch was ignored because it came from an earlier epoch or a different leader. */
   STALE_EPOCH(3),
-  /** A batch whose predecessor is missing; nothing changed. */
+  /** The batch was ignored because the batch with the previous sequence number is missing. */
   GAP(4),
-  /** The entry could not be decoded; nothing changed. */
+  /** The entry was ignored because it could not be decoded. */
   MALFORMED(5),
   /**
-   * What the entry goes by has changed since; nothing changed. Of state machines beside the table.
+   * The entry was ignored because the state it was based on has changed. Only additional state
+   * machines return this outcome.
    */
   CONFLICT(6);
 
@@ -26,15 +27,15 @@ public enum Outcome {
     this.code = code;
   }
 
-  /** The byte that stands for this outcome. */
+  /** Returns the byte value that represents this outcome on the wire. */
   public int code() {
     return code;
   }
 
   /**
-   * The outcome behind a code.
+   * Returns the outcome with the given wire code.
    *
-   * @throws IllegalArgumentException for a code that no outcome has
+   * @throws IllegalArgumentException if the code is unknown
    */
   public static Outcome ofCode(int code) {
     for (Outcome outcome : values()) {

@@ -15,7 +15,11 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Files and directories that are their owner's alone, whatever umask the process has. */
+/**
+ * Creates private files and directories, which only their owner can access regardless of the umask.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class OwnFiles {
   private static final int OTHERS = 0077;
   private static final int STICKY = 01000;
@@ -23,7 +27,10 @@ public final class OwnFiles {
 
   private OwnFiles() {}
 
-  /** Makes a directory of mode 0700 if it is missing; nobody else may change those above it. */
+  /**
+   * Creates a directory with mode 0700 if it is missing. Missing parent directories are created
+   * with mode 0755.
+   */
   public static void makeDirectory(Path directory) throws IOException {
     Path parent = directory.toAbsolutePath().getParent();
     if (parent != null && !Files.isDirectory(parent)) {
@@ -34,7 +41,7 @@ public final class OwnFiles {
     }
   }
 
-  /** Opens a file to write it anew; a new one has mode 0600. */
+  /** Opens a file for writing and truncates it. A newly created file has mode 0600. */
   public static FileChannel create(Path file) throws IOException {
     return FileChannel.open(
         file,
@@ -45,7 +52,7 @@ public final class OwnFiles {
         with("rw-------"));
   }
 
-  /** Writes a file anew; a new one has mode 0600. */
+  /** Replaces a file's content with UTF-8 text. A newly created file has mode 0600. */
   public static void write(Path file, String text) throws IOException {
     try (OutputStream out = Channels.newOutputStream(create(file))) {
       out.write(text.getBytes(StandardCharsets.UTF_8));
@@ -57,9 +64,10 @@ public final class OwnFiles {
   }
 
   /**
-   * Takes from others what they may do with a directory and the files in it, and says so if it was
-   * open to them. One in which others have something, as in /tmp or /var/lib, stays as it is: they
-   * would be locked out. That is said as well, as is what root can do where this user may not.
+   * Removes group and other permissions from a directory and its files, and logs a warning if the
+   * directory had any. A directory that other users share, such as /tmp or /var/lib, is left
+   * unchanged with a warning. If the mode cannot be changed, the warning gives the commands to run
+   * as root.
    */
   public static void close(Path directory) {
     try {
@@ -95,7 +103,10 @@ public final class OwnFiles {
     }
   }
 
-  /** The same of one file or directory in a closed one, where it may fail; not through a link. */
+  /**
+   * Removes group and other permissions from one file or directory. Symbolic links are skipped. A
+   * failure is only logged, because the parent directory is expected to be private.
+   */
   public static void closeOne(Path file) {
     try {
       boolean unused = !Files.isSymbolicLink(file) && Files.exists(file) && narrow(file);
@@ -104,7 +115,10 @@ public final class OwnFiles {
     }
   }
 
-  /** Whether others have something in it, may use a directory or a socket there, or add to it. */
+  /**
+   * Returns whether other users appear to use the directory: it has the sticky bit, a file of
+   * another non-root user, or a subdirectory or socket that others can access.
+   */
   private static boolean isShared(Path directory) throws IOException {
     Object owner = Files.getAttribute(directory, "unix:uid");
     boolean shared = (mode(directory) & STICKY) != 0;
@@ -128,7 +142,7 @@ public final class OwnFiles {
     return (int) Files.getAttribute(file, "unix:mode") & 07777;
   }
 
-  /** Whether there was anything to take from others. */
+  /** Removes group and other permissions, and returns whether the file had any. */
   private static boolean narrow(Path file) throws IOException {
     int mode = mode(file);
     if ((mode & OTHERS) == 0) {

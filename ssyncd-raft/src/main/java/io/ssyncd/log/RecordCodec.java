@@ -16,25 +16,29 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One record as bytes, without its scope, which whoever holds the record writes once for many. A
- * record has exactly one such form: log entries, snapshots and the digest all use it. Big-endian:
+ * Encodes and decodes a single record. The farm, table or map name is omitted, because the caller
+ * writes it once for many records. Log entries, snapshots and the digest all use this canonical
+ * big-endian encoding:
  *
- * <pre>
- * http    key:    listener u32 | service u32 | n u8, key[n], n 1 to 255
- *         record: key | backend u32 | n u8, address[n] | lastAccessMs i64
- * recent  key:    n u8, address[n], n 4 or 16
- *         record: key | ttl u8 | n u16, stampsMs i64[n], n 1 to 4096
- * others  key:    n u8, key[n], n 1 to 255
- *         record: key | usedMs i64 | n u16, value[n], n 0 to 16384
- * </pre>
+ * <ul>
+ *   <li>Pound key: {@code listener u32 | service u32 | n u8, key[n]}, with n from 1 to 255
+ *   <li>Pound record: {@code key | backend u32 | n u8, address[n] | lastAccessMs i64}
+ *   <li>xt_recent key: {@code n u8, address[n]}, with n 4 or 16
+ *   <li>xt_recent record: {@code key | ttl u8 | n u16, stampsMs i64[n]}, with n from 1 to 4096
+ *   <li>other key: {@code n u8, key[n]}, with n from 1 to 255
+ *   <li>other record: {@code key | usedMs i64 | n u16, value[n]}, with n from 0 to 16384
+ * </ul>
  */
 public final class RecordCodec {
-  /** The longest record: an IPv6 entry of an xt_recent table with all its stamps. */
+  /**
+   * The size of the largest record, which is an IPv6 xt_recent entry with the maximum number of
+   * timestamps.
+   */
   public static final int MAX_RECORD_BYTES = 1 + 16 + 1 + 2 + Long.BYTES * RecentEntry.MAX_STAMPS;
 
   private RecordCodec() {}
 
-  /** How many bytes {@link #write} appends. */
+  /** Returns the number of bytes that {@link #write} appends for the record. */
   public static int size(SessionRecord record) {
     if (record instanceof HttpSession session) {
       return keySize(session.key()) + 4 + 1 + session.address().length() + 8;
@@ -46,27 +50,27 @@ public final class RecordCodec {
     return keySize(entry.key()) + 1 + 2 + Long.BYTES * entry.stamps();
   }
 
-  /** How many bytes {@link #writeKey} appends. */
+  /** Returns the number of bytes that {@link #writeKey} appends for the key. */
   public static int keySize(SessionKey key) {
     return key instanceof HttpKey http ? 4 + 4 + 1 + http.key().length() : 1 + name(key).length();
   }
 
-  /** A key as its records begin. */
+  /** Returns the encoded key, which is also the prefix of the encoded record. */
   public static byte[] key(SessionKey key) {
     ByteBuffer bytes = ByteBuffer.allocate(keySize(key));
     writeKey(key, bytes);
     return bytes.array();
   }
 
-  /** How many bytes of a key stand before the one that counts those that are left. */
+  /** Returns the offset of the length byte within an encoded key of the given record kind. */
   public static int countedAt(Kind kind) {
     return kind == Kind.HTTP ? 4 + 4 : 0;
   }
 
   /**
-   * Appends a record.
+   * Appends an encoded record.
    *
-   * @param to big-endian, with {@link #size} bytes of room
+   * @param to a big-endian buffer with at least {@link #size} bytes remaining
    */
   public static void write(SessionRecord record, ByteBuffer to) {
     writeKey(record.key(), to);
@@ -89,9 +93,9 @@ public final class RecordCodec {
   }
 
   /**
-   * Appends a key.
+   * Appends an encoded key.
    *
-   * @param to big-endian, with {@link #keySize} bytes of room
+   * @param to a big-endian buffer with at least {@link #keySize} bytes remaining
    */
   public static void writeKey(SessionKey key, ByteBuffer to) {
     if (key instanceof HttpKey http) {
@@ -103,16 +107,19 @@ public final class RecordCodec {
     }
   }
 
-  /** What names a record in its scope, where that is all there is. */
+  /**
+   * Returns the raw bytes of a key that is not a Pound key, such as the IP address of an xt_recent
+   * entry.
+   */
   private static Bytes name(SessionKey key) {
     return key instanceof OpaqueKey opaque ? opaque.key() : ((RecentKey) key).address();
   }
 
   /**
-   * The record that a part of an array holds, and nothing else.
+   * Decodes a record that must fill the given array slice exactly.
    *
-   * @param scope where it belongs
-   * @param interner shares addresses among records; null if each is to have its own
+   * @param scope the farm, table or map to which the record belongs
+   * @param interner deduplicates addresses across records, or null to skip deduplication
    */
   public static SessionRecord read(
       Scope scope, byte[] from, int offset, int length, @Nullable Interner interner)

@@ -3,9 +3,10 @@ package io.ssyncd.log;
 import java.time.Duration;
 
 /**
- * The failure of something that is done again and again, often many times a second: said the first
- * time, and from then on once a minute at most, with how often it came. A log that it fills hides
- * everything else. Thread-safe.
+ * Throttles the logging of a recurring failure, so that it cannot flood the log. The first failure
+ * is logged, and then at most one per minute with a count. Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class RepeatedFailure {
   private static final Duration EVERY = Duration.ofMinutes(1);
@@ -14,15 +15,15 @@ public final class RepeatedFailure {
   private long saidNanos;
   private long since;
 
-  /** Of something that has not failed. */
+  /** Creates a throttle with no recorded failures. */
   public RepeatedFailure() {}
 
   /**
-   * Notes a failure.
+   * Records a failure and decides whether to log it.
    *
-   * @param nowNanos as {@link System#nanoTime} tells it
-   * @return how many came since the last that was said, this one included, if it is to be said; 0
-   *     if it is not
+   * @param nowNanos the current {@link System#nanoTime}
+   * @return 0 if the message must be suppressed; otherwise the number of failures since the last
+   *     logged one, including this one
    */
   public synchronized long toSay(long nowNanos) {
     since++;

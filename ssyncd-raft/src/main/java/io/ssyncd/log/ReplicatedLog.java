@@ -8,137 +8,140 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A log that a majority of the members agrees on, and that drives a {@link StateMachine} on each of
- * them. The port between the node and whatever consensus library stands behind it; its contract is
- * tested by {@code ReplicatedLogContract}.
+ * A consensus log that drives a {@link StateMachine} on every member. This interface separates the
+ * rest of ssyncd from the Raft library. {@code ReplicatedLogContract} tests its contract.
  *
- * <p>Thread-safe. Futures complete on threads of the log: do not block in their continuations.
+ * <p>Thread-safe. Futures complete on the log's threads, so their callbacks must not block.
  */
 public interface ReplicatedLog extends AutoCloseable {
   /**
-   * The largest entry that {@link #propose} takes, in bytes. What is larger is refused at once with
-   * an {@link IllegalArgumentException}.
+   * Returns the maximum entry size in bytes. {@link #propose} throws {@link
+   * IllegalArgumentException} for a larger entry.
    */
   int maxEntryBytes();
 
   /**
-   * Joins the cluster; returns once this member's log is open and takes part in elections, which
-   * does not need a leader, nor any other member.
+   * Starts the local member, and returns once its log is open. This needs neither a leader nor any
+   * other reachable member.
    *
-   * @param machine is restored from the last snapshot, then applies what follows
-   * @param listener hears of roles and leaders from the first one on
-   * @throws LogRefusedException if the configuration or the directory does not allow a start
+   * @param machine the state machine, which is restored from the latest snapshot and then applies
+   *     the later entries
+   * @param listener receives all role and leader changes
+   * @throws LogRefusedException if the configuration or the directory prevents the start
    */
   void start(StateMachine machine, LogListener listener) throws LogRefusedException;
 
   /**
-   * Proposes an entry from any member. Entries are committed one at a time in the order of these
-   * calls; at most {@link #MAX_WAITING} wait.
+   * Proposes an entry; any member may call this. Entries are committed one at a time in call order.
    *
-   * @param entry at most {@link #maxEntryBytes()}; not to be changed afterwards
-   * @return the committed entry; or {@link LogUnavailableException} when that cannot be had in
-   *     time, with the entry perhaps committed later, perhaps not; or {@link
-   *     java.util.concurrent.RejectedExecutionException} when too many wait
+   * @param entry at most {@link #maxEntryBytes()} bytes, which must not be modified afterwards
+   * @return the commit result. Fails with {@link LogUnavailableException} after a timeout, in which
+   *     case the entry may still be committed, or with {@link
+   *     java.util.concurrent.RejectedExecutionException} if {@link #MAX_WAITING} proposals are
+   *     already queued
    */
   CompletableFuture<Committed> propose(byte[] entry);
 
-  /** How many proposals may wait for the one in flight. */
+  /** The maximum number of proposals that may be queued behind the one in flight. */
   int MAX_WAITING = 1024;
 
   /**
-   * A linearizable read of "how far": completes once this member's state machine has applied every
-   * entry that was acknowledged to anybody before this call.
+   * Completes once the local state machine has applied every entry that was acknowledged on any
+   * member before this call. This allows linearizable reads (Raft paper, section 8).
    *
-   * @return the index of the last entry that the state machine had to apply; or {@link
-   *     LogUnavailableException} without a leader that a majority follows
+   * @return the index of the last entry that had to be applied; fails with {@link
+   *     LogUnavailableException} if no leader has a quorum
    */
   CompletableFuture<Long> barrier();
 
   /**
-   * Takes a snapshot of the state machine now and drops the log before it.
+   * Takes a snapshot of the state machine now, and compacts the log up to the snapshot.
    *
-   * @return done when that is so; or {@link LogUnavailableException} if the log ends before
+   * @return completes after the compaction; fails with {@link LogUnavailableException} if the log
+   *     closes first
    */
   CompletableFuture<Void> snapshot();
 
   /**
-   * So many bytes of entries fill a file of the log: once they were committed behind an entry, a
-   * {@link #snapshot} that is taken then lets go of the file that holds it.
+   * Returns the size of a log segment in bytes. Once this many bytes are committed after an entry,
+   * the next {@link #snapshot} deletes the segment with that entry.
    */
   default long fileBytes() {
     return 0;
   }
 
   /**
-   * Hands leadership to a member. May be called on any member: one that does not lead asks the
-   * leader to.
+   * Transfers leadership. May be called on any member.
    *
-   * @param member the name of a member that votes
-   * @return done once that member leads; {@link LogUnavailableException} if it does not in time
+   * @param member the name of the voter that should become the leader
+   * @return completes when that member is the leader; fails with {@link LogUnavailableException}
+   *     after a timeout
    */
   CompletableFuture<Void> transfer(String member);
 
   /**
-   * Returns whether this member, which has just become the leader, was elected because the previous
-   * leader fell silent, and not through {@link #transfer}. The answer is valid only for a few
-   * seconds after the election. A log that cannot tell returns false.
+   * Returns whether this member, which has just become the leader, was elected after an election
+   * timeout and not through {@link #transfer}. The result is valid only for a few seconds after the
+   * election. An implementation that does not track the reason returns false.
    */
   default boolean wasElectedAfterTimeout() {
     return false;
   }
 
   /**
-   * Takes a member into the cluster, or gives a member a new address. May be called on any member.
-   * A new one fills itself from the others as soon as it runs, and votes once it has caught up; it
-   * may be started before or after this call. One change at a time.
+   * Adds a member, or changes a member's address. May be called on any member. The new member may
+   * start before or after this call; it copies the log and votes once it has caught up. Only one
+   * membership change can be in progress.
    *
    * @param name 1 to 63 letters, digits, dots, hyphens and underscores
-   * @param address where it listens
-   * @return done once a majority has committed it; {@link LogUnavailableException} if that cannot
-   *     be had in time (it may be later) or another change is under way; {@link
-   *     IllegalArgumentException} if it cannot be at all
+   * @param address the address on which the member listens
+   * @return completes when the change is committed. Fails with {@link LogUnavailableException} if
+   *     another change is in progress or after a timeout (the change may still be committed), or
+   *     with {@link IllegalArgumentException} if the change is invalid
    */
   CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address);
 
   /**
-   * Takes a member out of the cluster, whether it runs or not; leadership is handed on first. May
-   * be called on any member, on that one too. One change at a time.
+   * Removes a member, which need not be running. A leader transfers leadership before it is
+   * removed. May be called on any member, including the one to remove. Only one membership change
+   * can be in progress.
    *
-   * @param force also if the rest is then without a majority in reach
-   * @return as {@link #addMember}; refused too if no voter that keeps sessions would be left
+   * @param force whether to proceed even if no quorum of the remaining members is reachable
+   * @return the same as {@link #addMember}; also fails if only witnesses would remain as voters
    */
   CompletableFuture<Void> removeMember(String name, boolean force);
 
   /**
-   * Reads what this member's log still has: what a snapshot made superfluous may be gone.
+   * Opens a cursor over the committed entries that have not been compacted yet.
    *
-   * @return to be closed
+   * @return a cursor that the caller must close
    */
   LogCursor read();
 
   /**
-   * Why this member takes no part in its cluster, in words that say what to do: the others do not
-   * know it (yet, or any more). Null if it takes part, or has not heard. Never blocks.
+   * Returns an operator message that explains why this member is not part of its cluster, for
+   * example because it was removed or not yet added. Returns null if it is a member or no peer has
+   * responded. Never blocks.
    */
   @Nullable String outside();
 
-  /** Where this member's log stands. Never blocks. */
+  /** Returns the local member's Raft state. Never blocks. */
   LogStatus status();
 
   /**
-   * For how long the thread that this member's log lives on has made no progress; a moment if all
-   * is well, zero where no such thread runs. Never blocks.
+   * Returns the time since the Raft thread last made progress. The value is close to zero when the
+   * thread is healthy, and zero if no such thread runs. Never blocks.
    */
   default Duration stalled() {
     return Duration.ZERO;
   }
 
-  /** What the log takes on the disk; looks at the directory. */
+  /** Returns the log's disk usage. Each call lists the log directory. */
   default LogFigures figures() {
     return LogFigures.NONE;
   }
 
-  /** All members of the cluster, this one included, ordered by name. Never blocks. */
+  /** Returns all members, including the local one, sorted by name. Never blocks. */
   List<LogMember> members();
 
   /**
@@ -149,70 +152,85 @@ public interface ReplicatedLog extends AutoCloseable {
     return null;
   }
 
-  /** Why another member cannot be talked to; null if it can, or that is not known. Never blocks. */
+  /**
+   * Returns why another member is unreachable, or null if it is reachable or the reason is unknown.
+   * Never blocks.
+   */
   default @Nullable String failure(String member) {
     return null;
   }
 
-  /** What an operator should look at; empty if all is well. Never blocks. */
+  /** Returns the problems that currently need an operator's attention. Never blocks. */
   default List<LogWarning> warnings() {
     return List.of();
   }
 
-  /** How often bounds were reached and requests repeated, by name. Never blocks. */
+  /**
+   * Returns event counters by name, such as rejected proposals and retried requests. Never blocks.
+   */
   default Map<String, Long> counters() {
     return Map.of();
   }
 
   /**
-   * Tells the others something small about this member (at most {@link #MAX_NOTICE_BYTES}), not
-   * through the log: the newest notice reaches those that are in reach within about half a second,
-   * quorum or not.
+   * Publishes this member's status message, of at most {@link #MAX_NOTICE_BYTES}. The message
+   * bypasses the Raft log and needs no quorum. Reachable members receive the latest message within
+   * about half a second.
    */
   void publish(byte[] notice);
 
-  /** The largest notice. */
+  /** The maximum size of a member status message, see {@link #publish}. */
   int MAX_NOTICE_BYTES = 8 * 1024;
 
   /**
-   * Tells in which order members are asked to lead when a leader has to hand leadership on by
-   * itself: because it is closed or taken out, or its disk is full. Whatever the order, a witness
-   * is asked when nobody else is left.
+   * Sets the ranking of successors for automatic leadership transfers, which happen when the leader
+   * is closed, is removed or runs out of disk space. Witnesses always rank last.
    *
-   * @param merit the better member is the greater one; called on threads of the log, does not block
+   * @param merit orders the preferred member as the greater one; runs on the log's threads and must
+   *     not block
    */
   void preferHeirs(Comparator<LogMember> merit);
 
   /**
-   * Asks another member something beside the log, quorum or not.
+   * Sends a request directly to another member. The request bypasses the Raft log and needs no
+   * quorum.
    *
-   * @param member another member's name
-   * @param question at most {@link #MAX_TALK_BYTES}
-   * @return its answer; or {@link LogUnavailableException} if it does not answer in time, or
-   *     refuses, or is of a release that does not
+   * @param member the other member's name
+   * @param question the request, at most {@link #MAX_TALK_BYTES}
+   * @return the response; fails with {@link LogUnavailableException} if the member times out,
+   *     rejects the request, or runs a release without this feature
    */
   CompletableFuture<byte[]> ask(String member, byte[] question);
 
-  /** Has questions of others answered from now on; before that they are refused. */
+  /**
+   * Registers the handler for requests that other members send with {@link #ask}. Requests are
+   * rejected until a handler is registered.
+   */
   void answer(Questions by);
 
-  /** The largest question and the largest answer of {@link #ask}. */
+  /** The maximum size of a request or response of {@link #ask}. */
   int MAX_TALK_BYTES = 256 * 1024;
 
-  /** Answers what other members ask. Called on threads of the log: must not block. */
+  /**
+   * Handles direct requests from other members. Called on the log's threads, so it must not block.
+   */
   @FunctionalInterface
   interface Questions {
     /**
-     * Answers.
+     * Handles one request from another member.
      *
-     * @param from the member that asks
-     * @param question its bytes; the callee may keep them
-     * @return at most {@link #MAX_TALK_BYTES}; a failure is told to the asker as text
+     * @param from the requesting member's name
+     * @param question the request, which the handler may retain
+     * @return the response, at most {@link #MAX_TALK_BYTES}; a failure is sent to the requester as
+     *     text
      */
     CompletableFuture<byte[]> answer(String from, byte[] question);
   }
 
-  /** Leaves without being removed from the cluster; hands leadership on first where it can. */
+  /**
+   * Stops the local member without removing it from the cluster. A leader first tries to transfer
+   * leadership.
+   */
   @Override
   void close();
 }

@@ -1,13 +1,15 @@
 package io.ssyncd.log;
 
-/** What a member is in its cluster just now. */
+/** A member's current Raft role. */
 public enum Role {
-  /** Proposals end here; at most one a term. */
+  /**
+   * The member orders all proposals. Each term has at most one leader (Raft paper, section 5.2).
+   */
   LEADER,
-  /** Takes the leader's entries. */
+  /** The member replicates the leader's entries. */
   FOLLOWER,
-  /** Asks to be elected: there is no leader it knows of. */
+  /** The member knows of no leader, and is running or waiting for an election. */
   CANDIDATE,
-  /** Not (or no longer) taking part: starting, stopping or halted. */
+  /** The member does not take part in Raft because it is starting, stopping or halted. */
   INACTIVE
 }

@@ -16,17 +16,20 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * A secret that the members share, by which they prove to each other that they belong together. It
- * leaves this object as proofs only: never in a message, a log or a comparison. Immutable.
+ * A pre-shared secret with which members authenticate each other. Only HMAC values leave this
+ * object; the secret never appears in a message or log. Immutable.
  */
 public final class SharedKey {
-  /** What a key has at least, in bytes: as much as {@code openssl rand -hex 16} prints. */
+  /**
+   * The minimum key length, which is the number of characters that {@code openssl rand -hex 16}
+   * prints.
+   */
   public static final int MIN_BYTES = 32;
 
-  /** What a key has at most, in bytes. */
+  /** The maximum key length in bytes. */
   public static final int MAX_BYTES = 4096;
 
-  /** The length of a proof, in bytes. */
+  /** The length in bytes of the HMAC that {@link #proof} returns. */
   public static final int PROOF_BYTES = 32;
 
   private static final String ALGORITHM = "HmacSHA256";
@@ -43,10 +46,11 @@ public final class SharedKey {
   }
 
   /**
-   * Reads a key: the bytes of the file, less the ends of lines behind them.
+   * Reads a key from a file, ignoring trailing line breaks.
    *
-   * @throws IOException if it cannot be read, is too short or too long, or is anybody's but its
-   *     owner's, who has to be this user or root; names the file and what to do, never its content
+   * @throws IOException if the file is unreadable, has an invalid length, is accessible to other
+   *     users, or belongs to neither this user nor root. The message gives the file and the remedy,
+   *     but never the content
    */
   public static SharedKey read(Path file) throws IOException {
     if (!DiskErrors.isAccessible(file)) {
@@ -105,10 +109,10 @@ public final class SharedKey {
   }
 
   /**
-   * Proves that whoever made it holds the key.
+   * Computes an HMAC-SHA256 that proves possession of the key.
    *
-   * @param about what is proved; each part counts with its length, so that no two lists of parts
-   *     are proved alike
+   * @param about the data to authenticate; each part is prefixed with its length, so that the
+   *     boundaries between parts are unambiguous
    * @return {@value #PROOF_BYTES} bytes
    */
   public byte[] proof(byte[]... about) {
@@ -127,7 +131,7 @@ public final class SharedKey {
     }
   }
 
-  /** A part of a {@link #proof}. */
+  /** Encodes text as UTF-8 for use as an argument of {@link #proof}. */
   public static byte[] part(String text) {
     return text.getBytes(StandardCharsets.UTF_8);
   }

@@ -6,52 +6,53 @@ import java.io.InputStream;
 import java.io.OutputStream;
 
 /**
- * What the log drives. All methods are called by one thread, never two at once, and must give the
- * same result on every member.
+ * The state machine to which the replicated log applies committed entries. One thread calls the
+ * methods, one at a time. They must be deterministic, so that all members reach the same state.
  */
 public interface StateMachine {
   /**
    * Applies a committed entry.
    *
-   * @param index the entry's place in the log, larger than every one before
-   * @param entry the bytes that were proposed; the callee may keep them
-   * @return what became of it
-   * @throws RuntimeException only if this member cannot go on (an entry of a newer version, a bug):
-   *     the log then halts this member rather than let its table differ
+   * @param index the entry's log index, which increases with every call
+   * @param entry the proposed bytes, which the state machine may retain
+   * @return the result of applying the entry
+   * @throws RuntimeException only for a fatal error, such as an entry from a newer release or a
+   *     bug; the log then halts this member so that its state cannot diverge
    */
   Outcome apply(long index, byte[] entry);
 
   /**
-   * The same; what the log drives calls this one.
+   * Applies a committed entry with its timestamp. The log calls this overload.
    *
-   * @param atMs when the entry was proposed, by the clock of the leader of that time: milliseconds
-   *     since 1970
+   * @param atMs when the entry was proposed, in milliseconds since 1970 on the clock of the leader
+   *     at that time
    */
   default Outcome apply(long index, long atMs, byte[] entry) {
     return apply(index, entry);
   }
 
   /**
-   * A digest of the whole state: the same on members that hold the same, 0 where members are not to
-   * be compared by it. Called by any thread, also while another method runs.
+   * Returns a digest that is equal on members with equal state, or 0 if the state is not to be
+   * compared. May be called from any thread, concurrently with other methods.
    */
   default long stateDigest() {
     return 0;
   }
 
   /**
-   * Writes the whole state. Streams: the state may be larger than memory to spare.
+   * Writes the complete state as a stream, because a second copy may not fit into memory.
    *
-   * @throws IOException as {@code to} does; the log then halts the member rather than take an
-   *     incomplete snapshot for a good one
+   * @throws IOException if writing fails; the log then halts the member instead of keeping an
+   *     incomplete snapshot
    */
   void writeSnapshot(OutputStream to) throws IOException;
 
   /**
-   * The whole state as it is: what {@link #writeSnapshot} writes. Entries wait until this returns,
-   * not until it is written. Unless a state machine knows better, it is written into memory.
+   * Captures the current state so that another thread can write it later. Applying entries pauses
+   * only until this method returns. The default implementation buffers the output of {@link
+   * #writeSnapshot} in memory.
    *
-   * @throws IOException as {@link #writeSnapshot}
+   * @throws IOException if the state cannot be captured; the log then halts the member
    */
   default Snapshot takeSnapshot() throws IOException {
     ByteArrayOutputStream written = new ByteArrayOutputStream();
@@ -59,23 +60,24 @@ public interface StateMachine {
     return written::writeTo;
   }
 
-  /** A state at one moment. */
+  /** A point-in-time copy of a state machine's state. */
   @FunctionalInterface
   interface Snapshot {
     /**
-     * Writes it: on any thread, once, while the state goes on changing.
+     * Writes the captured state. Called once, on any thread, while the state machine continues to
+     * apply entries.
      *
-     * @throws IOException as {@link StateMachine#writeSnapshot}
+     * @throws IOException if writing fails; the log then halts the member
      */
     void writeTo(OutputStream to) throws IOException;
   }
 
   /**
-   * Replaces the whole state by one that {@link #writeSnapshot} wrote, or leaves it as it was.
+   * Replaces the complete state with a snapshot from {@link #writeSnapshot}. On failure, the state
+   * is left unchanged.
    *
-   * @param from exactly what was written: it ends where the snapshot does, and bytes after that are
-   *     taken for damage
-   * @throws IOException if {@code from} is damaged or incomplete; the log then halts the member
+   * @param from exactly the bytes that were written; trailing bytes count as corruption
+   * @throws IOException if the snapshot is corrupt or incomplete; the log then halts the member
    */
   void readSnapshot(InputStream from) throws IOException;
 }

@@ -1,15 +1,14 @@
 package io.ssyncd.log;
 
 /**
- * An entry of a version or a type that this release does not know: a newer member wrote it. It must
- * not be skipped, for other members apply it and their tables would differ from this one; a state
- * machine lets this exception pass, and the log halts the member. Remedy: run the newer release
- * here too.
+ * Thrown for a log entry whose version or type only a newer release knows. The entry must not be
+ * skipped, because other members apply it and the states would diverge. A state machine therefore
+ * propagates this exception, and the log halts the member until it is upgraded.
  */
 public final class UnsupportedEntryException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /** With what is not known. */
+  /** Creates an exception from a description of the unknown version or type. */
   public UnsupportedEntryException(String what) {
     super(what + "; a newer release wrote the entry, so upgrade this member");
   }

@@ -1,7 +1,7 @@
 /**
- * The replicated log as a port, {@link io.ssyncd.log.ReplicatedLog}, and the entries that are
- * committed to it, as values and as bytes. Bytes of a release that is out never change: what is new
- * gets a new version or type, see {@link io.ssyncd.log.EntryCodec}.
+ * Defines the replicated log interface and the entries that are committed to the log. Start with
+ * {@link io.ssyncd.log.ReplicatedLog}. A released binary format never changes: an extension gets a
+ * new version or type, see {@link io.ssyncd.log.EntryCodec}.
  *
  * <p>Each extension of the log format has a number, called a form. Form 1 adds session labels,
  * which identify a session's service and backend regardless of their order in {@code pound.cfg}.

@@ -8,64 +8,75 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 
-/** What a {@link ClusterService} has of its node. Thread-safe; never blocks. */
+/**
+ * Gives a {@link ClusterService} access to the log and the other members. Thread-safe; no method
+ * blocks.
+ */
 public interface ClusterLink {
-  /** The longest word of {@link #publish}. */
+  /** The maximum size of a status message for {@link #publish}. */
   int MAX_NOTICE_BYTES = 1024;
 
   /**
-   * Has an entry committed, from any member.
+   * Proposes a log entry for this service. Any member may call this.
    *
-   * @param content at most {@link io.ssyncd.log.EntryCodec#MAX_SERVICE_BYTES}
-   * @return done when it is applied here, with what {@link ClusterService#apply} said; or {@link
-   *     io.ssyncd.log.LogUnavailableException} if that is not known in time, also while there is a
-   *     member that does not know the service
+   * @param content the payload, at most {@link io.ssyncd.log.EntryCodec#MAX_SERVICE_BYTES}
+   * @return the result of {@link ClusterService#apply}, once the entry is applied locally. Fails
+   *     with {@link io.ssyncd.log.LogUnavailableException} after a timeout, or while any member
+   *     does not support the service
    */
   CompletableFuture<Committed> propose(Bytes content);
 
   /**
-   * Asks the same service of another member, quorum or not.
+   * Sends a request to the same service on another member. No quorum is needed.
    *
-   * @param question one byte less than {@link io.ssyncd.log.ReplicatedLog#MAX_TALK_BYTES} at most
-   * @return as {@link io.ssyncd.log.ReplicatedLog#ask}
+   * @param question the request, which must be smaller than {@link
+   *     io.ssyncd.log.ReplicatedLog#MAX_TALK_BYTES}
+   * @return the response, as from {@link io.ssyncd.log.ReplicatedLog#ask}
    */
   CompletableFuture<byte[]> ask(String member, Bytes question);
 
-  /** Tells those of the other members something; the newest word reaches them in half a second. */
+  /**
+   * Publishes a status message to the same service on the other members. They receive the latest
+   * message within about half a second.
+   */
   void publish(Bytes notice);
 
-  /** What they last told, by member; of those that did. */
+  /**
+   * Returns the latest status message that this service published on each other member, by member
+   * name. Members without a message are omitted.
+   */
   SortedMap<String, Bytes> notices();
 
-  /** The members of the cluster, this one included, ordered by name. */
+  /** Returns all members, including the local one, sorted by name. */
   List<Member> members();
 
-  /** The name or address at which a member is reached; empty if there is no such member. */
+  /** Returns a member's host name or IP address, or empty if there is no such member. */
   Optional<String> host(String member);
 
   /**
-   * Whether this member leads the log, by what it last heard: another one may lead meanwhile. So
-   * also while its sinks cannot be written.
+   * Returns whether this member believes that it is the Raft leader, even if its promotion is
+   * incomplete. The result may be stale, because another member may already have been elected.
    */
   boolean leads();
 
   /**
-   * Waits until everything is applied here that was acknowledged to anybody before this call.
+   * Completes once this member has applied every entry that was acknowledged on any member before
+   * this call.
    *
-   * @return as {@link io.ssyncd.log.ReplicatedLog#barrier}
+   * @return the applied index, as from {@link io.ssyncd.log.ReplicatedLog#barrier}
    */
   CompletableFuture<Long> barrier();
 
-  /** The records that the cluster holds. */
+  /** Returns a read-only view of the replicated records. */
   TableView table();
 
   /**
-   * A member of the cluster.
+   * The state of one cluster member.
    *
-   * @param self whether it is this one
-   * @param witness whether it votes only
-   * @param reachable whether it answered lately
-   * @param holdsAddress whether its host holds an address that traffic comes to
+   * @param self whether this is the local member
+   * @param witness whether the member only votes and never serves clients
+   * @param reachable whether the member responded recently
+   * @param holdsAddress whether the member's host holds a VIP
    */
   record Member(
       String name, boolean self, boolean witness, boolean reachable, boolean holdsAddress) {}

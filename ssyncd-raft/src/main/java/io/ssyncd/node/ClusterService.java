@@ -9,46 +9,47 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Something replicated that is no table of records: a state machine of its own, driven by the same
- * log, on every member of the cluster, witnesses too. It is part of the snapshots and of what the
- * members compare.
+ * An additional replicated state machine, such as the one for file sets. It shares the Raft log and
+ * runs on every member, including witnesses. Its state is included in snapshots and digests.
  *
- * <p>Entries are applied in the order of the log by one thread, for which readers of the table
- * wait: at once, and the same on every member, so by nothing but the entries. What takes time is
- * begun from there and done elsewhere. Entries may be committed more than once.
+ * <p>One thread applies entries in log order and blocks readers of the replicated state meanwhile.
+ * Applying must therefore be fast and deterministic, and slow work must run on another thread. The
+ * same entry may be committed more than once.
  */
 public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   /**
-   * Names it in entries, questions and notices: {@link io.ssyncd.log.EntryCodec#FIRST_SERVICE} to
-   * 255, the same in all releases, never used again for another.
+   * Returns the code that identifies this service in log entries and messages, from {@link
+   * io.ssyncd.log.EntryCodec#FIRST_SERVICE} to 255. A code must never change or be reused.
    */
   int code();
 
-  /** The node starts: before the first entry is applied. Does not block. */
+  /** Called when the node starts, before the first entry is applied. Must not block. */
   void start(ClusterLink link);
 
   /**
-   * This node leads, and its table is up to date; its sinks are being written. The address that
-   * traffic comes to is drawn here once this is done, or when the promotion's deadline has passed.
+   * Called when this member has become the leader and has applied all earlier entries, while it
+   * writes records to its proxy and kernel. The member attracts the VIP once the returned stage
+   * completes or the promotion deadline passes.
    *
-   * @param epoch log index of the entry that began the leadership
-   * @param fence whether it lasts
+   * @param epoch the log index of the entry that started this leadership
+   * @param fence reports whether this leadership is still valid
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
 
   /**
-   * What this node could not serve if it led, each in a few words that are the same on all members.
-   * Like a Pound that is away, it makes another member the better leader. Does not block.
+   * Returns short names of the resources that this member could not serve as the leader. The names
+   * must be the same on all members. A non-empty list makes other members preferred as leader. Must
+   * not block.
    */
   default List<String> lacks() {
     return List.of();
   }
 
   /**
-   * Reports whether this member could take over each subject of the service, such as {@code dataset
-   * www}. A subject has the same name on all members. The node calls this about ten times a second
-   * on its own thread, so it must not block. By default, each entry of {@link #lacks} is
-   * unavailable.
+   * Reports whether this member could take over each resource of the service, such as {@code
+   * dataset www}. A resource has the same name on all members. The node calls this about ten times
+   * a second on its own thread, so it must not block. By default, each entry of {@link #lacks} is
+   * reported as unavailable.
    */
   default Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();
@@ -62,17 +63,26 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
     return subjects;
   }
 
-  /** How far a member is behind: of heirs otherwise alike the least leads. Does not block. */
+  /**
+   * Returns how far a member lags behind in this service. Among otherwise equal successors, the one
+   * with the lowest lag is preferred. Must not block.
+   */
   default long lag(String member) {
     return 0;
   }
 
-  /** On the node that was asked for {@link SyncNode#transfer}; if this fails, leadership stays. */
+  /**
+   * Called before a leadership transfer on the member that received the {@link SyncNode#transfer}
+   * call. A failed stage cancels the transfer.
+   */
   default CompletionStage<Void> beforeTransfer(String heir) {
     return CompletableFuture.completedFuture(null);
   }
 
-  /** The heir leads; the transfer is done when this is. */
+  /**
+   * Called once the successor has become the leader. The leadership transfer completes when the
+   * returned stage does.
+   */
   default CompletionStage<Void> afterTransfer(String heir) {
     return CompletableFuture.completedFuture(null);
   }

@@ -6,13 +6,13 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members' tables, held against each other at one index of the log, which is a mark that each
- * has applied: digests of different indexes say nothing.
+ * A comparison of the members' state digests. Digests are comparable only at the same log index, so
+ * each member records its digest when it applies a mark entry.
  *
- * @param index the index; 0 if no member tells a mark
- * @param digest what most members have at that index; null without an index
- * @param members how each member compares
- * @param scopes how each farm and table compares, as far as members tell of it
+ * @param index the log index of the compared mark, or 0 if no member reported one
+ * @param digest the most common digest at that index, or null without a mark
+ * @param members the result for each member
+ * @param scopes the results for each farm, table or map that the members reported
  */
 public record DigestReport(
     long index, @Nullable String digest, List<Member> members, List<ScopeDigests> scopes) {
@@ -22,51 +22,54 @@ public record DigestReport(
     scopes = List.copyOf(scopes);
   }
 
-  /** How a member or a scope compares. */
+  /** The result of comparing one member's digest with the most common digest. */
   public enum Result {
-    /** As most members have it. */
+    /** The member's digest equals the most common digest. */
     EQUAL,
-    /** Another digest than most members have. */
+    /** The member's digest differs from the most common digest. */
     DIFFERS,
-    /** In reach, but its newest mark is another. */
+    /** The member is reachable, but its latest digest is from a different log index. */
     BEHIND,
-    /** Not in reach. */
+    /** The member is unreachable, so its digest cannot be compared. */
     UNREACHABLE,
-    /** It did not tell: there are too many scopes, or its table came with a snapshot since. */
+    /**
+     * The member reported no digest, because there are too many farms, tables and maps, or because
+     * it has since loaded a snapshot.
+     */
     UNKNOWN;
 
-    /** The word in text and JSON. */
+    /** Returns the lower-case name that is used in text and JSON output. */
     public String word() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
 
   /**
-   * A member's table as a whole.
+   * The comparison result for one member's complete replicated state.
    *
-   * @param name the member's
-   * @param result how it compares
-   * @param index of its newest mark; null if it told none
-   * @param digest at that mark; null if it told none
+   * @param name the member's name
+   * @param result the comparison result
+   * @param index the log index of the member's latest digest, or null if it reported none
+   * @param digest that digest, or null if the member reported none
    */
   public record Member(String name, Result result, @Nullable Long index, @Nullable String digest) {}
 
   /**
-   * A member's records of one scope.
+   * The comparison result for one farm, table or map on one member.
    *
    * @param member the member's name
-   * @param result how they compare
-   * @param records how many; null if it did not tell
-   * @param digest of them; null if it did not tell
+   * @param result the comparison result
+   * @param records the number of records, or null if not reported
+   * @param digest the digest of those records, or null if not reported
    */
   public record ScopeDigest(
       String member, Result result, @Nullable Long records, @Nullable String digest) {}
 
   /**
-   * A scope on all members that were compared.
+   * The comparison results for one farm, table or map across the members.
    *
-   * @param scope which
-   * @param members one for each compared member
+   * @param scope the farm, table or map
+   * @param members one result for each compared member
    */
   public record ScopeDigests(Scope scope, List<ScopeDigest> members) {
     public ScopeDigests {
@@ -74,12 +77,12 @@ public record DigestReport(
     }
   }
 
-  /** Whether a member is known to hold something else than most. */
+  /** Returns whether any member's digest is known to differ from the most common digest. */
   public boolean differs() {
     return has(Result.DIFFERS);
   }
 
-  /** Whether every member was compared, and none differs. */
+  /** Returns whether all members were compared and have the same digest. */
   public boolean equal() {
     return members.stream().allMatch(member -> member.result() == Result.EQUAL);
   }

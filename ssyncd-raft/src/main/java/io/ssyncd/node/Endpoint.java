@@ -15,19 +15,20 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 
 /**
- * The local end of a feed: source and sink of one Pound, or of this host's kernel tables, which
- * share what they know of it.
+ * The connection to one local Pound farm, or to this host's kernel tables or maps. It provides the
+ * source that reads records and the sink that writes them, which may share state.
  */
 public interface Endpoint extends HostRecords, AutoCloseable {
-  /** Reports what happens there. */
+  /** Returns the source that reports record changes in the local proxy or kernel. */
   SessionSource source();
 
-  /** Writes there. */
+  /** Returns the sink that writes records to the local proxy or kernel. */
   SessionSink sink();
 
   /**
-   * A digest of the configuration that tells which of the feed's sessions may be written, so that
-   * members can be compared; its first 64 characters count. Empty if there is none. Never blocks.
+   * Returns a digest of the local configuration that determines which sessions can be written, or
+   * empty if there is none. Members compare the first 64 characters to detect configuration
+   * differences. Never blocks.
    */
   default Optional<String> configurationDigest() {
     return Optional.empty();
@@ -37,18 +38,17 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Passes the leader's {@link #configurationDigest} to this endpoint, repeatedly, for {@link
    * #readiness}. It is not called while no leader is known. Never blocks.
    *
-   * @param digest empty if this member leads, or if the leader has none
+   * @param digest empty if this member is the leader, or if the leader has no digest
    */
   default void learnLeadersConfiguration(Optional<String> digest) {}
 
   /**
-   * Takes what operators cleared from the cluster out of the process behind it as well, where that
-   * can be done: the kernel's tables can be emptied, a Pound cannot. Called by the thread that
-   * writes the sink.
+   * Deletes local records after an operator has cleared them from the cluster. Kernel tables
+   * support this, but Pound does not. Called on the thread that writes the sink.
    *
-   * @param scopes the farms or tables; all if empty
-   * @return how many records each of them lost
-   * @throws IOException if one could not be emptied; says which and why
+   * @param scopes the farms, tables or maps to clear, or empty for all
+   * @return the number of deleted records for each of them
+   * @throws IOException if one of them cannot be cleared
    */
   default SortedMap<Scope, Integer> clear(Set<Scope> scopes)
       throws IOException, InterruptedException {
@@ -56,53 +56,53 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Takes what was purged from the cluster out of the process behind it as well, where that can be
-   * done: rows of a kernel's table can be taken out, a Pound's sessions cannot. Called by the
-   * thread that writes the sink.
+   * Deletes individual local records after an operator has purged them from the cluster. Kernel
+   * tables support this, but Pound does not. Called on the thread that writes the sink.
    *
-   * @return how many records that were there went
-   * @throws IOException if one could not be taken out; says which and why
+   * @return the number of records that existed and were deleted
+   * @throws IOException if a record cannot be deleted
    */
   default int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
     return 0;
   }
 
   /**
-   * Whether its sink writes what the cluster has of a scope of another kind as well, as records of
-   * its own: the clients of a farm that went from one kind of table to another. An order may name
-   * such a scope. Never blocks.
+   * Returns whether this endpoint's sink also imports the records of a table or map of another
+   * record kind, as after a farm's migration between kinds. A write order may then include that
+   * table or map. Never blocks.
    */
   default boolean takesIn(Scope other) {
     return false;
   }
 
   /**
-   * Told once, when it was opened.
+   * Called once after this endpoint is opened, to identify its tables that have migrated to another
+   * record kind.
    *
-   * @param elsewhere whether another endpoint of this host {@linkplain #takesIn takes in} a scope
-   *     of this one, and is written on promotion: what has no place here is not missing then. May
-   *     be asked at any time; never blocks
+   * @param elsewhere tests whether another local endpoint {@linkplain #takesIn imports} a table of
+   *     this endpoint on promotion, so that its records do not count as missing here. The predicate
+   *     may be called at any time and never blocks
    */
   default void takenInElsewhere(Predicate<Scope> elsewhere) {}
 
-  /** Whether the key of a record of this feed is somebody's secret. Never blocks. */
+  /** Returns whether a record's key is a secret that must not be displayed. Never blocks. */
   default boolean isSecret(SessionKey key) {
     return false;
   }
 
   /**
-   * Why a write would refuse records, or some of them, that have their place here, although the
-   * process behind the sink is in reach; empty if it would not. A node that says so is a worse one
-   * to lead. Never blocks.
+   * Returns a warning if the local proxy or kernel is reachable, but would reject some records that
+   * belong there. Otherwise returns empty. A warning makes other members preferred as leader. Never
+   * blocks.
    */
   default Optional<Warning> unprepared() {
     return Optional.empty();
   }
 
   /**
-   * Reports what only this endpoint can know about a takeover: whether its proxy runs and answers,
-   * and whether the rules, maps or tables that the replicated records need exist on this host. The
-   * node adds what it knows itself: the backlog of the sink, failed writes and refused records.
+   * Reports this endpoint's readiness for a failover: whether its proxy runs and responds, and
+   * whether the rules, maps or tables that the replicated records need exist on this host. The node
+   * itself adds the sink's backlog, failed writes and rejected records.
    *
    * <p>The node calls this about ten times a second on its own thread, as a leader and as a
    * follower. It must not block or iterate over the records, and it must reflect a change on the
@@ -118,11 +118,11 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Names the optional parts of this host's setup that clients depend on if the setup has them,
-   * such as a farm's source NAT rule. A member is not ready while it lacks a part that the leader
-   * has, or that all other reachable balancers have. Never blocks.
+   * Reports optional parts of this host's setup, such as a farm's source NAT rule, on which clients
+   * depend where they exist. A member is not ready while it lacks a part that the leader has, or
+   * that all other reachable balancers have. Never blocks.
    *
-   * @return whether this host has each part that it could have, by a description that completes the
+   * @return whether each possible part is present, keyed by a description that completes the
    *     sentence "It lacks ...". A description has at most 255 bytes and is the same on all
    *     members.
    */
@@ -130,33 +130,45 @@ public interface Endpoint extends HostRecords, AutoCloseable {
     return Map.of();
   }
 
-  /** Looks over what the cluster holds, for {@link #unprepared}; now and then. Never blocks. */
+  /**
+   * Called periodically with the replicated records, so that the endpoint can update the result of
+   * {@link #unprepared}. Never blocks.
+   */
   default void compare(TableView table) {}
 
   /**
-   * What operators switched off or on in the process behind it, which that of the next leader is to
-   * have as well: some bytes that only endpoints understand. Never blocks.
+   * Returns what operators have enabled or disabled in the local proxy, such as backends, so that
+   * the next leader can apply the same state. Only endpoints interpret the bytes. Never blocks.
    *
-   * @return empty if that is not known
+   * @return empty if the state is unknown
    */
   default Optional<Bytes> maintenance() {
     return Optional.empty();
   }
 
-  /** What the leader's endpoint says of it, for the next write. Never blocks. */
+  /**
+   * Receives the leader's {@link #maintenance} state, to apply it during the next write. Never
+   * blocks.
+   */
   default void learnMaintenance(Bytes leaders) {}
 
-  /** Its bounded queues, for {@code status} and metrics. Never blocks. */
+  /**
+   * Returns the state of this endpoint's bounded queues, for {@code status} and metrics. Never
+   * blocks.
+   */
   default List<NodeStatus.QueueStatus> queues() {
     return List.of();
   }
 
-  /** What else is counted and measured there, for {@code status} and metrics. Never blocks. */
+  /**
+   * Returns this endpoint's additional counters and gauges, for {@code status} and metrics. Never
+   * blocks.
+   */
   default List<Figure> figures() {
     return List.of();
   }
 
-  /** Lets go of the process behind it in the way that process stands. */
+  /** Disconnects from the local proxy or kernel in a way that the proxy or kernel tolerates. */
   @Override
   void close();
 }

@@ -10,23 +10,24 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A kind of record, as this host has it: opens the local ends of its feeds, and says what is told
- * of its records. What nobody says otherwise is right for a kind whose keys and values are text.
+ * Opens the local endpoints for one record kind, and defines how its records are displayed. The
+ * default methods suit a kind whose keys and values are text.
  */
 public interface EndpointFactory {
-  /** The kind of feed that it opens. */
+  /** Returns the record kind for which this factory opens endpoints. */
   Kind kind();
 
   /**
-   * Opens the local end of a feed. Does not wait for the process behind it.
+   * Opens the endpoint for a farm or a group of tables or maps, without waiting for the proxy or
+   * kernel.
    *
-   * @throws IllegalArgumentException if no such feed can exist on this host; says why
+   * @throws IllegalArgumentException if the feed cannot exist on this host
    */
   Endpoint open(Feed feed);
 
   /**
-   * What is wrong with how it was set up, in words of the configuration file: said when that is
-   * read. May look at files.
+   * Returns warnings about this record kind's settings, which are reported when the configuration
+   * file is read. The method may access files.
    */
   default List<Warning> objections() {
     return List.of();
@@ -42,32 +43,36 @@ public interface EndpointFactory {
   }
 
   /**
-   * Whether its endpoints take out what operators clear and purge, by {@link Endpoint#clear} and
-   * {@link Endpoint#forget}; where they do not, a purge says that the records stay with them.
+   * Returns whether this kind's endpoints implement {@link Endpoint#clear} and {@link
+   * Endpoint#forget}. If they do not, a purge reports that the records remain in the local proxy or
+   * kernel.
    */
   default boolean forgets() {
     return false;
   }
 
   /**
-   * The files that it runs or believes, by what the configuration calls them: who else could change
-   * them is warned of.
+   * Returns the paths of the files that this record kind executes or trusts, by setting name. The
+   * daemon warns if other users can modify them.
    */
   default Map<String, String> files() {
     return Map.of();
   }
 
   /**
-   * What names a record in its scope. Operators look for the texts {@code key}, {@code address} and
-   * {@code otherAddress}, which one between two hosts has; of a record whose key is a {@linkplain
-   * Endpoint#isSecret secret} {@code key} is left out, so that nothing else may tell it. A byte
-   * that is no text is a character of ISO-8859-1.
+   * Returns the display fields that identify a record within its farm, table or map. Operators can
+   * search the text fields {@code key}, {@code address} and {@code otherAddress} (the second host
+   * of a pair). If the key is {@linkplain Endpoint#isSecret secret}, only the field {@code key} is
+   * hidden, so no other field may reveal it. Binary bytes are decoded as ISO-8859-1.
    */
   default Fields identityOf(SessionKey key) {
     return key instanceof OpaqueKey its ? Fields.of("key", its.key().latin1()) : Fields.NONE;
   }
 
-  /** What else a record says. For people it has a {@code text}, unless the tool knows the kind. */
+  /**
+   * Returns the display fields for a record's value. They must include a readable {@code text}
+   * field, unless the command-line tool has its own formatting for the record kind.
+   */
   default Fields valuesOf(SessionRecord record) {
     return record instanceof OpaqueRecord its
         ? Fields.of("text", its.value().latin1(), "usedMs", its.usedMs())
@@ -75,17 +80,18 @@ public interface EndpointFactory {
   }
 
   /**
-   * In which part of its scope a record is, such as the service of a farm, as the cluster keeps it:
-   * told where {@link HostRecords#part} knows nothing better. Parts are counted, and shown in the
-   * order of their fields.
+   * Returns the group to which a record belongs, such as a service within a farm, based on the
+   * replicated key alone. It is the fallback for {@link HostRecords#part}. Records are counted by
+   * group, and groups are sorted by their fields.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;
   }
 
   /**
-   * Where a record's client is sent, as the cluster keeps it: told where {@link HostRecords#target}
-   * knows nothing better. {@code top} counts by it; {@link Fields#NONE} is not counted.
+   * Returns the backend to which a record routes its client, based on the replicated record alone.
+   * It is the fallback for {@link HostRecords#target}. The {@code top} command counts records by
+   * backend and ignores {@link Fields#NONE}.
    */
   default Fields targetOf(SessionRecord record) {
     return Fields.NONE;

@@ -1,13 +1,14 @@
 package io.ssyncd.node;
 
 /**
- * What a write belonged to is over, and it stopped where it was: the node lost its leadership; or,
- * of a write that keeps a follower current, it no longer follows, or its Pound may have traffic.
+ * Thrown when a write to the local proxy or kernel is aborted midway because it is no longer
+ * permitted. Either the member lost leadership or, during standby sync, it stopped being a follower
+ * or its Pound may be receiving traffic.
  */
 public final class FencedException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** With how far the write came. */
+  /** Creates an exception whose message describes the progress of the aborted write. */
   public FencedException(String message) {
     super(message);
   }

@@ -6,21 +6,24 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is told of a record: names and values, in their order. Immutable. A value is a text, a
+ * An immutable, ordered list of named values for displaying a record. A value is a string, a
  * number, a boolean, an array of longs, or null.
  */
 public final class Fields implements Comparable<Fields> {
-  /** Nothing is told. */
+  /** The instance with no fields. */
   public static final Fields NONE = new Fields();
 
-  /** A name, its value, the next name. */
+  /** Alternating field names and values. */
   private final @Nullable Object[] all;
 
   private Fields(@Nullable Object... all) {
     this.all = all;
   }
 
-  /** Each name with its value behind it; an array of them is not to be changed any more. */
+  /**
+   * Creates an instance from alternating names and values. The array is not copied, so the caller
+   * must not modify it afterwards.
+   */
   public static Fields of(@Nullable Object... namesAndValues) {
     if (namesAndValues.length % 2 != 0) {
       throw new IllegalArgumentException("fields must be given as pairs of name and value");
@@ -28,12 +31,15 @@ public final class Fields implements Comparable<Fields> {
     return new Fields(namesAndValues);
   }
 
-  /** Whether nothing is told. */
+  /** Returns whether there are no fields. */
   public boolean isEmpty() {
     return all.length == 0;
   }
 
-  /** The text of that name; null if there is none. */
+  /**
+   * Returns the string value of the named field, or null if the field is missing or is not a
+   * string.
+   */
   public @Nullable String text(String name) {
     for (int i = 0; i < all.length; i += 2) {
       if (name.equals(all[i]) && all[i + 1] instanceof String text) {
@@ -43,14 +49,17 @@ public final class Fields implements Comparable<Fields> {
     return null;
   }
 
-  /** Takes each name and its value, in their order. */
+  /** Passes each field's name and value to the action, in order. */
   public void forEach(BiConsumer<String, @Nullable Object> to) {
     for (int i = 0; i < all.length; i += 2) {
       to.accept(String.valueOf(all[i]), all[i + 1]);
     }
   }
 
-  /** By the first value that differs: numbers as such, others as text. */
+  /**
+   * Compares by the first differing value. Numbers are compared numerically, and other values as
+   * strings.
+   */
   @Override
   public int compareTo(Fields other) {
     for (int i = 1; i < Math.min(all.length, other.all.length); i += 2) {
@@ -76,7 +85,10 @@ public final class Fields implements Comparable<Fields> {
     return other instanceof Fields that && Arrays.deepEquals(all, that.all);
   }
 
-  /** Of the values: the names are nearly always the same, and a million sessions are counted so. */
+  /**
+   * Hashes only the values. The names rarely differ, and hashing must be fast enough to group a
+   * million sessions.
+   */
   @Override
   public int hashCode() {
     int hash = all.length;
@@ -88,7 +100,7 @@ public final class Fields implements Comparable<Fields> {
     return hash;
   }
 
-  /** The names alone: a value may be a secret. */
+  /** Returns only the field names, because a value may be secret. */
   @Override
   public String toString() {
     StringBuilder names = new StringBuilder();

@@ -1,20 +1,20 @@
 package io.ssyncd.node;
 
 /**
- * A number of one endpoint, for {@code status} and metrics.
+ * A metric of one endpoint, shown in {@code status} and exported to Prometheus.
  *
- * @param name in the way of Prometheus, without prefix: {@code jiffies_error_seconds}
- * @param help what it is, a sentence
- * @param counter whether it only grows, from the start of this process on
- * @param value of it now
+ * @param name the Prometheus name without a prefix, such as {@code jiffies_error_seconds}
+ * @param help a sentence that describes the metric
+ * @param counter true for a counter that increases from process start, false for a gauge
+ * @param value the current value
  */
 public record Figure(String name, String help, boolean counter, double value) {
-  /** One that goes up and down. */
+  /** Creates a metric whose value can rise and fall. */
   public static Figure gauge(String name, String help, double value) {
     return new Figure(name, help, false, value);
   }
 
-  /** One that only grows. */
+  /** Creates a metric whose value only increases. */
   public static Figure counter(String name, String help, double value) {
     return new Figure(name, help, true, value);
   }

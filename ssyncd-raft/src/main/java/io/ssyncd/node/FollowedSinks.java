@@ -5,11 +5,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the sinks stand that a node keeps current while another one leads.
+ * The status of standby sync, by which a follower continuously writes records to its proxy and
+ * kernel.
  *
- * @param cpuShare what their writes took of one core over the last minute: 0.1 is a tenth
- * @param cpuBound what they may take
- * @param sinks each of them; empty while this node leads
+ * @param cpuShare the fraction of one CPU core that the writes used in the last minute
+ * @param cpuBound the configured limit for that fraction
+ * @param sinks the status of each sink; empty while this member is the leader
  */
 public record FollowedSinks(double cpuShare, double cpuBound, List<Sink> sinks) {
   public FollowedSinks {
@@ -17,13 +18,13 @@ public record FollowedSinks(double cpuShare, double cpuBound, List<Sink> sinks) 
   }
 
   /**
-   * A sink that is kept current.
+   * The standby sync status of one sink.
    *
-   * @param feed whose
-   * @param lagEntries entries of the log that changed the feed and are not in the sink
-   * @param writes how many came to their end since this node follows
-   * @param records how many records these wrote and took away
-   * @param paused why it is left alone; null if it is not
+   * @param feed the farm or group of tables or maps that the sink writes
+   * @param lagEntries the number of relevant log entries that are not written to the sink yet
+   * @param writes the number of completed writes since this member became a follower
+   * @param records the number of records that those writes stored or deleted
+   * @param paused why standby sync is paused, or null if it is active
    */
   public record Sink(
       Feed feed, long lagEntries, long writes, long records, @Nullable String paused) {}

@@ -15,27 +15,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The wall clock of this host, and whether somebody set it: it is watched against the monotonic
- * clock, which nobody sets. Times in records are of the wall clock, so after it was set an hour
- * forward all sessions look as if their time were over, and after it was set back new ones look
- * older than they are.
+ * This host's wall clock, with detection of clock steps by comparison with the monotonic clock.
+ * Records carry wall-clock timestamps. A forward step therefore makes all sessions appear expired,
+ * and a backward step makes new sessions appear older than they are.
  *
- * <p>It wants to be read every few seconds, or slow corrections add up to what looks like a jump.
- * Thread-safe.
+ * <p>The clock must be read every few seconds, or gradual NTP corrections add up and are mistaken
+ * for a step. Thread-safe.
  */
 public final class HostClock {
-  /** Less is what a time daemon corrects by and by, or a thread that had to wait. */
+  /**
+   * The smallest change that counts as a clock step. Smaller changes can come from NTP slewing or
+   * thread pauses.
+   */
   public static final Duration LEAST_JUMP = Duration.ofSeconds(2);
 
-  /** A clock that was set back by more had been wrong before. */
+  /**
+   * A larger backward step is not compensated, because the clock is assumed to have been wrong
+   * before the step.
+   */
   static final Duration LARGEST_JUMP = Duration.ofDays(1);
 
-  /** Two readings that are to belong to one moment. */
+  /**
+   * The maximum time between a wall-clock and a monotonic reading that are treated as simultaneous.
+   */
   private static final Duration APART = Duration.ofMillis(1);
 
   private static final int LOOKS = 5;
 
-  /** Beyond this number, the oldest step forward is added to the next one. */
+  /**
+   * The maximum number of remembered forward clock steps. Beyond it, the oldest step is merged into
+   * the next one.
+   */
   private static final int MAX_STEPS = 16;
 
   private static final Logger log = LoggerFactory.getLogger(HostClock.class);
@@ -47,19 +57,22 @@ public final class HostClock {
   private long difference;
   private long deviation;
 
-  /** The sizes of the steps forward, by monotonic time; all in milliseconds. */
+  /** The size of each forward clock step, keyed by its monotonic time. Both are in milliseconds. */
   private final NavigableMap<Long, Long> forwardSteps = new TreeMap<>();
 
-  /** How far each other member's wall clock is ahead of this host's monotonic clock. */
+  /**
+   * How far each other member's wall clock is ahead of this host's monotonic clock, in
+   * milliseconds.
+   */
   private List<Long> peers = List.of();
 
   private long error;
 
   /**
-   * A clock of its own, for tests.
+   * Creates a clock with injectable time sources, for tests.
    *
-   * @param wallMillis milliseconds since 1970
-   * @param nanos monotonic, from any moment on
+   * @param wallMillis the wall-clock time in milliseconds since 1970
+   * @param nanos the monotonic time in nanoseconds, with any origin
    */
   public HostClock(LongSupplier wallMillis, LongSupplier nanos) {
     this.wallMillis = wallMillis;
@@ -67,17 +80,23 @@ public final class HostClock {
     this.difference = wallMillis.getAsLong() - steadyMillis();
   }
 
-  /** The clock of this host; one for the whole process. */
+  /** Returns the process-wide instance that uses the system clocks. */
   public static HostClock system() {
     return SYSTEM;
   }
 
-  /** A clock that nobody ever sets: time itself is what {@code millis} says. For tests. */
+  /**
+   * Returns a test clock that never detects a step, because {@code millis} supplies both its
+   * wall-clock and monotonic time.
+   */
   public static HostClock steady(LongSupplier millis) {
     return new HostClock(millis, () -> TimeUnit.MILLISECONDS.toNanos(millis.getAsLong()));
   }
 
-  /** What the wall clock says: milliseconds since 1970. */
+  /**
+   * Returns the wall-clock time in milliseconds since 1970, and records any clock step since the
+   * last call.
+   */
   public synchronized long millis() {
     long wall = wallMillis.getAsLong();
     long steady = steadyMillis();
@@ -99,8 +118,9 @@ public final class HostClock {
   }
 
   /**
-   * Cluster time, in milliseconds since 1970: the wall clock without its {@linkplain #errorMillis
-   * error}. A step of one member's clock does not change it.
+   * Returns the cluster time in milliseconds since 1970, which is the local wall-clock time minus
+   * its {@linkplain #errorMillis error}. A step of one member's clock does not change the cluster
+   * time.
    */
   public synchronized long clusterMillis() {
     long wall = millis();
@@ -108,9 +128,10 @@ public final class HostClock {
   }
 
   /**
-   * How far the wall clock is ahead of the median of all members' clocks, in whole seconds
-   * expressed as milliseconds. It is zero while the clocks agree within {@link #LEAST_JUMP}. If no
-   * other member's clock is known, only a step back is corrected, see {@link #behindMillis}.
+   * Returns how many milliseconds the wall clock is ahead of the median of all members' clocks,
+   * rounded to whole seconds. The result is zero while the clocks agree within {@link #LEAST_JUMP}.
+   * If no other member's clock is known, only a backward step is corrected, see {@link
+   * #behindMillis}.
    */
   public synchronized long errorMillis() {
     long unused = millis();
@@ -154,7 +175,8 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peers);
     clocks.add(difference);
     if (clocks.size() % 2 == 0) {
-      // This host's clock without its steps breaks the tie, which decides in a cluster of two.
+      // With an even number of clocks, as in a pair, break the tie with this host's clock as it
+      // would be without its steps.
       clocks.add(difference - deviation);
     }
     Collections.sort(clocks);
@@ -162,8 +184,8 @@ public final class HostClock {
   }
 
   /**
-   * How far the wall clock is ahead of the monotonic one, in milliseconds; empty if this thread was
-   * kept from reading both within {@link #APART} of each other.
+   * Returns the wall-clock time minus the monotonic time, in milliseconds. Returns empty if thread
+   * pauses prevented reading both clocks within {@link #APART}.
    */
   public OptionalLong aheadOfSteadyMillis() {
     for (int i = 0; i < LOOKS; i++) {
@@ -176,20 +198,27 @@ public final class HostClock {
     return OptionalLong.empty();
   }
 
-  /** Milliseconds of the monotonic clock: for what waits, whatever happens to the wall clock. */
+  /**
+   * Returns the monotonic time in milliseconds, for timeouts that must not depend on the wall
+   * clock.
+   */
   public long steadyMillis() {
     return TimeUnit.NANOSECONDS.toMillis(nanos.getAsLong());
   }
 
   /**
-   * Whether the wall clock was set forward in so many milliseconds before now. Then nothing whose
-   * life is that long can be said to be over: it may have been used just before.
+   * Returns whether the wall clock was stepped forward within the last {@code durationMs}. If so, a
+   * record with that lifetime must not be treated as expired, because it may have been used just
+   * before the step.
    */
   public synchronized boolean wasSetForwardWithin(long durationMs) {
     return forwardStepsWithinMs(durationMs) > 0;
   }
 
-  /** Returns the total size of the steps forward during that many milliseconds before now. */
+  /**
+   * Returns the total size in milliseconds of the forward clock steps within the last {@code
+   * durationMs}.
+   */
   public synchronized long forwardStepsWithinMs(long durationMs) {
     long unused = millis();
     long nowMs = steadyMillis();
@@ -203,10 +232,10 @@ public final class HostClock {
   }
 
   /**
-   * What has to be added to a time that was taken just now, so that it is not older than times
-   * taken before the clock was set back: by how many milliseconds it is behind what it would say
-   * had nobody set it since this process began. Zero for a clock that is ahead of that, or that was
-   * set back by more than a day: then it had been wrong before.
+   * Returns the net number of milliseconds by which the wall clock was stepped back since the
+   * process started. Adding it to a new timestamp keeps that timestamp from preceding older ones.
+   * Returns zero for a net forward step, or for a backward step of more than a day, which is
+   * assumed to correct a wrong clock.
    */
   public synchronized long behindMillis() {
     long unused = millis();

@@ -8,53 +8,65 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the processes of this host know of the records that the cluster keeps. Some know a record by
- * another key: a Pound counts its services, where the cluster has labels. Thread-safe; never
- * blocks.
+ * A view that translates between replicated records and their form in the local proxy or kernel.
+ * For example, Pound identifies services by position, whereas the cluster uses labels. Thread-safe;
+ * never blocks.
  */
 public interface HostRecords {
-  /** Of a host that knows nothing. */
+  /** A view that provides no translations. */
   HostRecords NONE = new HostRecords() {};
 
-  /** The key by which the process here knows a record; empty if it has no place for it. */
+  /**
+   * Translates a replicated key into the key that the local proxy or kernel uses. Returns empty if
+   * there is no local equivalent.
+   */
   default Optional<SessionKey> here(SessionKey kept) {
     return Optional.empty();
   }
 
-  /** The record as the process here knows it; empty if it has no place for it. */
+  /**
+   * Translates a replicated record into its form in the local proxy or kernel. Returns empty if
+   * there is no local equivalent.
+   */
   default Optional<SessionRecord> here(SessionRecord kept) {
     return Optional.empty();
   }
 
   /**
-   * The key by which the cluster keeps a record, where all members read that; empty if the process
-   * here has no place for it, or the cluster keeps its records as they are.
+   * Translates a local key into the replicated key that is used once all members support that
+   * format. Returns empty if the key is unknown locally or needs no translation.
    */
   default Optional<SessionKey> kept(SessionKey here) {
     return Optional.empty();
   }
 
-  /** The same of a record. */
+  /**
+   * Translates a local record into its replicated form. Returns empty if the record is unknown
+   * locally or needs no translation.
+   */
   default Optional<SessionRecord> kept(SessionRecord here) {
     return Optional.empty();
   }
 
   /**
-   * In which part of its scope a record is here, for people; {@link Fields#NONE} if it has no place
-   * here, or scopes have no parts.
+   * Returns display fields for the local group of a record, such as its Pound service. Returns
+   * {@link Fields#NONE} if the record has no local equivalent or its kind has no groups.
    */
   default Fields part(SessionKey kept) {
     return Fields.NONE;
   }
 
-  /** Where its client is sent here, for people; {@link Fields#NONE} if nowhere here. */
+  /**
+   * Returns display fields for the backend to which this host routes the record's client, or {@link
+   * Fields#NONE} if there is none.
+   */
   default Fields target(SessionRecord kept) {
     return Fields.NONE;
   }
 
   /**
-   * The same record where a table has it by another key too: for a while it may have a session by
-   * positions, from before there were labels, and by labels. Null if there is none.
+   * Returns the same record stored under its alternative key, or null if there is none. After an
+   * upgrade, a session can temporarily be stored both by position and by label.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey here = here(key).orElse(key);

@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whose a data directory is.
+ * Identifies the cluster and member to which a data directory belongs.
  *
  * @param cluster the cluster's name
- * @param member the member's
+ * @param member the member's name
  */
 public record Identity(String cluster, String member) {
   private static final int MAX_BYTES = 4096;
@@ -22,11 +22,11 @@ public record Identity(String cluster, String member) {
   private static final String MEMBER = "member = ";
 
   /**
-   * Reads it.
+   * Reads the identity file of a data directory.
    *
-   * @return empty if the directory is nobody's yet
-   * @throws LogRefusedException if there is something else; names the file
-   * @throws IOException if it cannot be read
+   * @return empty if the directory has no identity file yet
+   * @throws LogRefusedException if the file's content is invalid
+   * @throws IOException if the file cannot be read
    */
   public static Optional<Identity> read(Path directory) throws IOException, LogRefusedException {
     Path file = directory.resolve("identity");

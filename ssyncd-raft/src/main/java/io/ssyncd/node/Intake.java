@@ -4,32 +4,33 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
 
 /**
- * Takes what a source saw and brings it to the log. Thread-safe; never blocks, for a source that
- * waits stalls the traffic of the process behind it.
+ * The queue through which a source submits local record changes to the Raft log. Thread-safe. No
+ * method blocks, because a blocked source would stall the proxy's traffic.
  */
 public interface Intake {
   /**
-   * Hands over a change. Changes of one key that wait for the log are merged: the latest wins.
+   * Queues a change. A newer change replaces a queued change with the same key.
    *
-   * @return false if the bound of distinct waiting keys is reached: the change was dropped, and
-   *     {@link SessionSource#resync()} is called when the log has caught up
+   * @return false if the queue is full and the change was dropped; {@link SessionSource#resync()}
+   *     is then called once the queue has drained
    */
   boolean offer(Mutation mutation);
 
-  /** What the cluster holds now; may be a moment behind what was offered. */
+  /** Returns the committed records, which may not include recently offered changes yet. */
   TableView table();
 
   /**
-   * Whether every member of the cluster reads sessions of HTTP farms that carry labels in place of
-   * positions; until then none may be offered. Once true it stays so while this node leads.
+   * Returns whether all members support Pound sessions that identify services and backends by label
+   * instead of position. A source must not offer such sessions until then. Once true, the result
+   * stays true while this member is the leader.
    */
   default boolean readsLabels() {
     return false;
   }
 
   /**
-   * The process behind the source was replaced by another one, which knows nothing. The node stops
-   * the source, writes the table into the new process, and starts the source again.
+   * Reports that the local proxy was restarted and has lost its sessions. The node then stops the
+   * source, writes the replicated records to the new process, and restarts the source.
    */
   void replaced();
 }

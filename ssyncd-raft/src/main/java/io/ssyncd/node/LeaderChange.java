@@ -4,18 +4,19 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member began to lead, as this node saw it: within a fifth of the election timeout, and for
- * other members within half a second more.
+ * A leader change as this member observed it. Times are accurate to a fifth of the election
+ * timeout, plus half a second for events on other members.
  *
- * @param term in which it leads
- * @param from who led before; null if this node knows of nobody
- * @param to who leads since then
- * @param at when this node heard of it
- * @param leaderlessMs for how long nobody was known to lead; the time until a silent leader is
- *     given up is not in it
- * @param verifiedMs how long after {@code at} its sinks were written; null if they were not (yet),
- *     or before this node was there to see it
- * @param ingestingMs how long after {@code at} its sources reported; null likewise
+ * @param term the new leader's term
+ * @param from the previous leader, or null if unknown
+ * @param to the new leader
+ * @param at when this member learned of the change
+ * @param leaderlessMs how long no leader was known, excluding the time needed to detect the
+ *     previous leader's failure
+ * @param verifiedMs the time from {@code at} until the new leader had written all records to its
+ *     proxy and kernel; null if that has not happened or was not observed
+ * @param ingestingMs the time from {@code at} until the new leader started to ingest; null if that
+ *     has not happened or was not observed
  */
 public record LeaderChange(
     long term,

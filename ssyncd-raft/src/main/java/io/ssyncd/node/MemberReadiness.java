@@ -7,27 +7,33 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * What a failover to one member would cost now, for each subject that the member replicates.
+ * One member's readiness for a failover, broken down by subject. A subject is a resource or aspect
+ * such as a farm, a dataset or the VIP.
  *
- * @param subjects the readiness by subject: {@code http FARM}, a kind such as {@code nft}, a
- *     subject of a {@link ClusterService}, or one of this class's constants
- * @param reported false for a member of release 1.0.0 or earlier. Such a member reports only dead,
- *     deaf and misconfigured proxies, datasets that cannot go live, and a refused VIP.
+ * @param subjects the readiness by subject: {@code http FARM}, a record kind such as {@code nft}, a
+ *     resource of a {@link ClusterService}, or one of this class's constants
+ * @param reported false for a member of release 1.0.0 or earlier. Such a member reports only
+ *     proxies that are down, misconfigured or sending no session events, datasets that cannot go
+ *     live, and a refused VIP.
  */
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 
-  /** Whether keepalived would give the VIP to the member. */
+  /** The readiness key that reports whether keepalived would assign the VIP to the member. */
   public static final String VIP = "vip";
 
-  /** Present while the daemon cannot tell its readiness, because it is starting, late or stuck. */
+  /**
+   * The readiness key that is present while the daemon cannot report its readiness, because it is
+   * starting, delayed or stuck.
+   */
   public static final String DAEMON = "daemon";
 
-  /** Present while an operator has taken the member out of service. */
+  /** The readiness key that is present while the member is in maintenance mode. */
   public static final String MAINTENANCE = "maintenance";
 
   /**
-   * Faults of the cluster that only this member can see, such as a broken link to another member.
-   * Another leader would not remove them, so this subject does not affect the choice of leader.
+   * The readiness key for cluster faults that only this member can detect, such as a broken link to
+   * another member. A different leader would not fix them, so they do not affect the choice of
+   * leader.
    */
   public static final String CLUSTER = "cluster";
 
@@ -35,7 +41,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     subjects = Collections.unmodifiableSortedMap(new TreeMap<>(subjects));
   }
 
-  /** Returns the readiness of a member that reports these subjects. */
+  /** Creates a member's readiness from the readiness that it reports for each resource. */
   public static MemberReadiness of(Map<String, Readiness> subjects) {
     return new MemberReadiness(new TreeMap<>(subjects), true);
   }
@@ -45,36 +51,45 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
   }
 
-  /** Returns the readiness of one subject. A subject that the member does not list is ready. */
+  /**
+   * Returns the readiness for one resource, such as a farm. A resource that the member does not
+   * list counts as ready.
+   */
   public Readiness get(String subject) {
     return subjects.getOrDefault(subject, Readiness.READY);
   }
 
-  /** Returns the subjects whose cost the operator did not configure. */
+  /**
+   * Returns the resources that are not ready for a failover, except where the operator's
+   * configuration causes that deliberately.
+   */
   public SortedMap<String, Readiness> problems() {
     SortedMap<String, Readiness> problems = new TreeMap<>(subjects);
     problems.values().removeIf(readiness -> !readiness.isProblem());
     return problems;
   }
 
-  /** Returns the worst state among the problems. Deliberate costs leave a member ready. */
+  /**
+   * Returns the worst readiness state among {@link #problems}. Limitations that the operator
+   * configured deliberately leave a member ready.
+   */
   public Readiness.State state() {
     return problems().values().stream().reduce(Readiness.READY, Readiness::worse).state();
   }
 
-  /** Returns whether an operator has taken the member out of service. */
+  /** Returns whether an operator has put the member into maintenance mode. */
   public boolean isOutOfService() {
     return subjects.containsKey(MAINTENANCE);
   }
 
-  /** Returns a copy in which a subject has the given readiness. */
+  /** Returns a copy in which the named resource has the given readiness. */
   public MemberReadiness with(String subject, Readiness readiness) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.put(subject, readiness);
     return new MemberReadiness(changed, reported);
   }
 
-  /** Returns a copy without a subject. */
+  /** Returns a copy without the readiness of the named resource. */
   public MemberReadiness without(String subject) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.remove(subject);

@@ -4,17 +4,17 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something about a node changed.
+ * An event that reports a change of a member's promotion state or quorum.
  *
- * @param what did
- * @param state where its promotion stands now
- * @param previous where it stood before; null at the node's start, and {@code state} if that did
- *     not change
- * @param since since when it stands there
+ * @param what the type of change
+ * @param state the current promotion state
+ * @param previous the previous promotion state; null at startup, and equal to {@code state} if it
+ *     did not change
+ * @param since when the current state was entered
  * @param term the current term
- * @param epoch of this node's term as leader; 0 outside one
- * @param leader the leader's name; null if none is known
- * @param quorum whether a majority is in reach
+ * @param epoch this member's epoch as leader, or 0 if it has none
+ * @param leader the leader's name, or null if unknown
+ * @param quorum whether a quorum is reachable
  */
 public record NodeChange(
     What what,
@@ -26,20 +26,20 @@ public record NodeChange(
     @Nullable String leader,
     boolean quorum) {
 
-  /** What can change. */
+  /** The type of a {@link NodeChange} event. */
   public enum What {
-    /** The state of the promotion; the first one is told as well. */
+    /** The promotion state changed. This event is also sent for the initial state. */
     STATE,
-    /** No majority has been in reach for a while: longer than an election takes. */
+    /** No quorum has been reachable for longer than an election normally takes. */
     QUORUM_LOST,
-    /** A majority is in reach: for the first time, or again. */
+    /** A quorum has become reachable, for the first time or after an outage. */
     QUORUM_BACK
   }
 
-  /** Hears of changes, in their order, on the node's thread: must return at once. */
+  /** Receives {@link NodeChange} events in order on the node's thread, and must not block. */
   @FunctionalInterface
   public interface Listener {
-    /** Something changed. */
+    /** Called when the promotion state or the quorum changes. */
     void changed(NodeChange change);
   }
 }

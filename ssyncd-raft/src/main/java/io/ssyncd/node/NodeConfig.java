@@ -14,18 +14,19 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * All that a node has to be told. A value object: whoever embeds a node makes one, the daemon reads
- * one from its file.
+ * The immutable configuration of a node. An embedding program creates it directly, and the daemon
+ * reads it from its configuration file.
  *
- * @param dataDirectory a directory of its own, made if missing; the log's lies below it
- * @param log the members, and which of them this node is
- * @param feeds what is ingested without an operator's {@code start}
- * @param promotion what a promotion does
- * @param limits bounds of the table
- * @param digestEvery how often the leader has the members' tables compared while they change
- * @param materialise which sinks are kept current while another node leads
- * @param clockLimit beyond it the difference to a member's clock is warned of
- * @param warnings what the reader of the configuration has to say, shown in every status
+ * @param dataDirectory a directory used only by this node, created if missing; it contains the log
+ *     directory
+ * @param log the Raft configuration, including the members and this member's name
+ * @param feeds the feeds that are ingested without an operator's {@code start} command
+ * @param promotion the settings for a new leader's promotion
+ * @param limits the maximum numbers of replicated records
+ * @param digestEvery how often the leader triggers a digest comparison while the state is changing
+ * @param materialise the standby sync settings
+ * @param clockLimit the clock offset to another member above which a warning is raised
+ * @param warnings configuration warnings to show in every status
  */
 public record NodeConfig(
     Path dataDirectory,
@@ -38,10 +39,10 @@ public record NodeConfig(
     Duration clockLimit,
     List<Warning> warnings) {
 
-  /** {@link #digestEvery} where nobody says otherwise. */
+  /** The default interval between digest comparisons, see {@link #digestEvery}. */
   public static final Duration DIGEST_EVERY = Duration.ofSeconds(30);
 
-  /** {@link #clockLimit} where nobody says otherwise. */
+  /** The default clock offset above which a warning is raised, see {@link #clockLimit}. */
   public static final Duration CLOCK_LIMIT = Duration.ofSeconds(1);
 
   public NodeConfig {
@@ -49,7 +50,9 @@ public record NodeConfig(
     warnings = List.copyOf(warnings);
   }
 
-  /** With sinks that are written on promotion alone. */
+  /**
+   * Creates a configuration without standby sync, so records are written locally only on promotion.
+   */
   public NodeConfig(
       Path dataDirectory,
       LogConfig log,
@@ -71,8 +74,8 @@ public record NodeConfig(
   }
 
   /**
-   * With the defaults of the daemon, and no address to follow: a node that is elected writes its
-   * sinks, in the order of {@code feeds}, and then collects.
+   * Creates a configuration with default limits and timeouts, and without a VIP. A new leader
+   * writes its sinks in the order of {@code feeds}, and then starts to ingest.
    */
   public NodeConfig(Path dataDirectory, LogConfig log, List<Feed> feeds) {
     this(
@@ -90,27 +93,32 @@ public record NodeConfig(
         List.of());
   }
 
-  /** The same, with sinks that are kept current while another node leads. */
+  /** Returns a copy with the given standby sync settings. */
   public NodeConfig withMaterialise(Materialise which) {
     return new NodeConfig(
         dataDirectory, log, feeds, promotion, limits, digestEvery, which, clockLimit, warnings);
   }
 
   /**
-   * Which sinks are kept current while another node leads; the others are written on promotion.
+   * The standby sync settings, which select the sinks that a follower writes continuously. Other
+   * sinks are written only on promotion.
    *
-   * @param kinds feeds of these kinds
-   * @param exceptions feeds that are otherwise than their kind: whether they are kept current
-   * @param pauses the shortest time between two writes of a feed of a kind
-   * @param cpuPercent what all these writes together may take of one core, 1 to 100
+   * @param kinds the record kinds with standby sync
+   * @param exceptions per-feed overrides, where true enables standby sync
+   * @param pauses the minimum interval between two writes of a feed, by record kind
+   * @param cpuPercent the limit for all standby sync writes together, from 1 to 100 percent of one
+   *     core
    */
   public record Materialise(
       Set<Kind> kinds, Map<Feed, Boolean> exceptions, Map<Kind, Duration> pauses, int cpuPercent) {
-    /** None is. */
+    /** Disables standby sync, so records are written locally only on promotion. */
     public static final Materialise ON_PROMOTION =
         new Materialise(Set.of(), Map.of(), Map.of(), 10);
 
-    /** All of these kinds, every second at most, within a tenth of a core. */
+    /**
+     * Enables standby sync for the given record kinds, with at most one write per second and 10
+     * percent of one CPU core.
+     */
     public static Materialise continuous(Set<Kind> kinds) {
       return new Materialise(kinds, Map.of(), Map.of(), ON_PROMOTION.cpuPercent);
     }
@@ -125,12 +133,12 @@ public record NodeConfig(
       }
     }
 
-    /** Whether that feed's sink is kept current. */
+    /** Returns whether standby sync is enabled for the feed. */
     public boolean keeps(Feed feed) {
       return exceptions.getOrDefault(feed, kinds.contains(feed.kind()));
     }
 
-    /** Whether none is. */
+    /** Returns whether standby sync is disabled for all feeds. */
     public boolean isNone() {
       return kinds.isEmpty() && !exceptions.containsValue(true);
     }
@@ -141,14 +149,17 @@ public record NodeConfig(
   }
 
   /**
-   * What a promotion does.
+   * The settings for promotion, in which a new leader writes the replicated records to its proxy
+   * and kernel.
    *
-   * @param write the kinds to write, in this order
-   * @param vip the node ingests only while one of these addresses is on this host; empty: always
+   * @param write the record kinds to write, in order
+   * @param vip the node ingests only while this host holds one of these addresses, or always if the
+   *     list is empty
    * @param trackFile the file that keepalived tracks
-   * @param deadline after this long an unverified leader counts as degraded instead of not ready
-   * @param gate what the track file says before that
-   * @param following how leadership and the address find together
+   * @param deadline the time after which a leader with unfinished writes counts as degraded instead
+   *     of not ready
+   * @param gate what the track file reports while the node is not ready
+   * @param following how leadership and the VIP are kept on the same host
    */
   public record Promotion(
       List<Kind> write,
@@ -157,7 +168,7 @@ public record NodeConfig(
       Duration deadline,
       Gate gate,
       Following following) {
-    /** {@link #deadline} where nobody says otherwise. */
+    /** The default promotion {@link #deadline}. */
     public static final Duration DEADLINE = Duration.ofSeconds(10);
 
     public Promotion {
@@ -166,13 +177,17 @@ public record NodeConfig(
     }
 
     /**
-     * Whether the address comes to the leader, by the track file; else clients stay where it is.
+     * Returns whether the track file moves the VIP to the leader. Otherwise the VIP stays where
+     * keepalived placed it.
      */
     public boolean drawsAddress() {
       return trackFile.isPresent() && !following.leadership();
     }
 
-    /** Without a word of keepalived; leadership follows the address if no track file draws it. */
+    /**
+     * Creates settings without keepalived's notify FIFO. Leadership follows the VIP if a VIP is
+     * configured without a track file.
+     */
     public Promotion(
         List<Kind> write,
         List<InetAddress> vip,
@@ -194,20 +209,19 @@ public record NodeConfig(
   }
 
   /**
-   * How leadership and the address that traffic comes to find together.
+   * The settings that keep Raft leadership and the VIP on the same host.
    *
-   * @param leadership whether a node that the address comes to asks for leadership; else the
-   *     address is expected to come to the leader, and leadership follows only if it does not
-   * @param notifyFifo where keepalived says what becomes of its instances
-   * @param instances those whose address counts; empty: all
-   * @param holdDown how long the address has to stay where it is before leadership follows, should
-   *     it come and go
+   * @param leadership whether the VIP holder requests leadership; if false, the VIP is expected to
+   *     move to the leader, and leadership moves only if the VIP does not
+   * @param notifyFifo the FIFO to which keepalived writes VRRP state changes
+   * @param instances the VRRP instances to watch, or empty for all
+   * @param holdDown how long a flapping VIP must stay on one host before leadership follows it
    */
   public record Following(
       boolean leadership, Optional<Path> notifyFifo, List<String> instances, Duration holdDown) {
     /**
-     * Long enough for an address to come to the leader (keepalived 2.2.7 takes 3 to 4 s with its
-     * default advert_int of 1 s).
+     * The default delay before leadership follows the VIP. It gives the VIP time to move to the
+     * leader, which takes keepalived 2.2.7 3 to 4 s with its default advert_int of 1 s.
      */
     public static final Duration HOLD_DOWN = Duration.ofSeconds(5);
 
@@ -216,35 +230,42 @@ public record NodeConfig(
     }
   }
 
-  /** What the track file says of a node that is not ready. */
+  /** Specifies what the keepalived track file reports while a node is not ready to serve. */
   public enum Gate {
-    /** Nothing is added to its priority: the address may still come if no other node is better. */
+    /**
+     * The node gets no VRRP priority bonus, but may still receive the VIP if no other node has a
+     * higher priority.
+     */
     PRIORITY,
-    /** The address stays away. */
+    /** The node refuses the VIP while it is not ready. */
     STRICT
   }
 
   /**
-   * Bounds of the table; reached, new records are refused before they are proposed.
+   * The maximum numbers of replicated records. At a limit, new records are rejected before they are
+   * proposed.
    *
-   * @param maxHttpSessions over all farms
-   * @param maxRecentEntries over all tables
-   * @param others of other kinds; those that are not named have {@link #MAX_RECORDS}
+   * @param maxHttpSessions the limit for Pound sessions across all farms
+   * @param maxRecentEntries the limit for xt_recent entries across all tables
+   * @param others the limits for other record kinds, which default to {@link #MAX_RECORDS}
    */
   public record Limits(int maxHttpSessions, int maxRecentEntries, Map<Kind, Integer> others) {
-    /** How many records of a kind there may be where nobody says otherwise. */
+    /** The default maximum number of records of one kind. */
     public static final int MAX_RECORDS = 1_000_000;
 
     public Limits {
       others = Map.copyOf(others);
     }
 
-    /** With {@link #MAX_RECORDS} of each other kind. */
+    /** Creates limits that allow {@link #MAX_RECORDS} for every other record kind. */
     public Limits(int maxHttpSessions, int maxRecentEntries) {
       this(maxHttpSessions, maxRecentEntries, Map.of());
     }
 
-    /** Of each kind as many as are named, or {@link #MAX_RECORDS}. */
+    /**
+     * Creates limits from a map by record kind. Kinds that are not in the map get {@link
+     * #MAX_RECORDS}.
+     */
     public static Limits of(Map<Kind, Integer> most) {
       int sessions = MAX_RECORDS;
       int entries = MAX_RECORDS;
@@ -261,7 +282,7 @@ public record NodeConfig(
       return new Limits(sessions, entries, others);
     }
 
-    /** How many records of a kind there may be. */
+    /** Returns the maximum number of records of the given kind. */
     public int most(Kind kind) {
       if (!kind.isReadByAll()) {
         return others.getOrDefault(kind, MAX_RECORDS);
@@ -270,7 +291,7 @@ public record NodeConfig(
     }
   }
 
-  /** The same, as a member of another log, and with something more to be said in every status. */
+  /** Returns a copy with a different log configuration and additional status warnings. */
   public NodeConfig with(LogConfig other, List<Warning> more) {
     List<Warning> all = new ArrayList<>(warnings);
     all.addAll(more);
@@ -278,12 +299,12 @@ public record NodeConfig(
         dataDirectory, other, feeds, promotion, limits, digestEvery, materialise, clockLimit, all);
   }
 
-  /** This node's name. */
+  /** Returns the local member's name. */
   public String name() {
     return log.member();
   }
 
-  /** Whether this node votes only. */
+  /** Returns whether the local member is a witness, which votes but never serves clients. */
   public boolean witness() {
     return log.self().witness();
   }

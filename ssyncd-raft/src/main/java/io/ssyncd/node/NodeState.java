@@ -1,22 +1,27 @@
 package io.ssyncd.node;
 
 /**
- * The states of a promotion, in its order. The ordinal is exported as a metric; names are part of
- * the contract of {@code status -o json}.
+ * The states through which a member passes during promotion to leader, in order. The ordinals are
+ * exported as a metric, and the names are part of the {@code status -o json} contract.
  */
 public enum NodeState {
-  /** Does not lead; holds the table. */
+  /** The member is not the leader, and only applies the replicated log. */
   FOLLOWER,
-  /** Was elected; its OPEN is proposed. */
+  /** The member was elected, and is proposing the log entry that opens its epoch. */
   ELECTED,
-  /** Has applied its own OPEN, and so everything before it: the epoch is known. */
+  /**
+   * The new leader has applied the entry that opens its epoch, and therefore all earlier entries.
+   */
   CAUGHT_UP,
-  /** Writes the table into its sinks, in the configured order. */
+  /**
+   * The new leader is writing the replicated records to its proxy and kernel, in the configured
+   * order.
+   */
   WRITING,
-  /** All sinks were written. */
+  /** The new leader has finished writing the replicated records to its proxy and kernel. */
   VERIFIED,
-  /** Its sources report to the log. */
+  /** The leader is replicating changes from its local proxy and kernel. */
   INGESTING,
-  /** Lost leadership; its sources are being stopped. */
+  /** The member has lost leadership, and is stopping the ingest of local changes. */
   DRAINING
 }

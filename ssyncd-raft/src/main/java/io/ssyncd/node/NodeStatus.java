@@ -9,30 +9,30 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a node stands, at one instant. What is not known is null.
+ * A point-in-time status of a node. Unknown values are null.
  *
- * @param node this node's name
+ * @param node this member's name
  * @param role {@code leader}, {@code follower}, {@code candidate} or {@code witness}
- * @param state where its promotion stands
- * @param stateSince since when
+ * @param state the promotion state
+ * @param stateSince when that state was entered
  * @param leader the leader's name
  * @param term the current term
- * @param epoch the table's epoch
- * @param quorum whether a majority is in reach and entries are committed
- * @param inSync whether every member is in reach, as far as the log is, and not known to hold
- *     another table
- * @param commitIndex the last index known to be committed
- * @param appliedIndex the last index in the table
- * @param digest the table's digest at that index
- * @param compared the members' tables, held against each other at their newest mark
- * @param members all members, this node included
- * @param address how this node and the address that traffic comes to find together
- * @param sessions records by farm and table
- * @param feeds how each feed's local end stands
- * @param queues every bounded queue: how full, how often over
- * @param warnings what an operator should look at
- * @param awaited members for which an upgrade of the cluster waits: they run an older release, or
- *     are away and may do so
+ * @param epoch the current epoch of the replicated state
+ * @param quorum whether a quorum is reachable and entries are being committed
+ * @param inSync whether every member is reachable, is caught up with the log, and is not known to
+ *     have diverged
+ * @param commitIndex the highest index known to be committed
+ * @param appliedIndex the highest index applied to the replicated state
+ * @param digest the digest of the replicated state at that index
+ * @param compared the latest comparison of the members' digests
+ * @param members all members, including this one
+ * @param address the state of the VIP and keepalived
+ * @param sessions the number of records in each farm, table or map
+ * @param feeds the status of each local endpoint
+ * @param queues the depth and overflow count of every bounded queue
+ * @param warnings the problems that need an operator's attention
+ * @param awaited the members that block a cluster upgrade, because they run an older release or are
+ *     unreachable and might do so
  */
 public record NodeStatus(
     String node,
@@ -56,7 +56,7 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /** Of a cluster whose members are all of one release. */
+  /** Creates a status in which no member blocks a cluster upgrade. */
   public NodeStatus(
       String node,
       String role,
@@ -101,21 +101,21 @@ public record NodeStatus(
   }
 
   /**
-   * A member as this node sees it.
+   * The local member's view of one cluster member.
    *
-   * @param name its name
-   * @param address host:port
-   * @param witness whether it votes only
-   * @param voter whether it votes; a new member does once it has caught up
+   * @param name the member's name
+   * @param address the member's Raft address as host:port
+   * @param witness whether the member only votes and never serves clients
+   * @param voter whether the member votes; a new member votes once it has caught up
    * @param role {@code leader}, {@code follower}, {@code candidate} or {@code witness}
-   * @param reachable whether it answered lately
-   * @param appliedIndex how far its table is
-   * @param lagEntries how many entries it is behind what this node knows to be committed
-   * @param lagMs for how long it has been behind
-   * @param clockOffsetMs how far its clock is ahead of this node's
-   * @param clockErrorMs how far off that estimate may be
-   * @param state where its promotion stands, as it last told
-   * @param readiness what a failover to it would cost; null if it is unreachable
+   * @param reachable whether the member responded recently
+   * @param appliedIndex the member's last applied log index
+   * @param lagEntries how many entries the member is behind the local commit index
+   * @param lagMs how long the member has been behind
+   * @param clockOffsetMs how far the member's clock is ahead of the local clock
+   * @param clockErrorMs the maximum error of that offset
+   * @param state the promotion state that the member last reported
+   * @param readiness the member's readiness for a failover, or null if it is unreachable
    */
   public record MemberStatus(
       String name,
@@ -164,16 +164,17 @@ public record NodeStatus(
   }
 
   /**
-   * What keepalived and this node tell each other.
+   * The state of the VIP and of the integration with keepalived.
    *
-   * @param track the number in the track file; null without one
-   * @param trackWhy why it is that one
-   * @param vip where the address is: {@code here}, {@code elsewhere}, {@code unknown}, or {@code
-   *     unwatched} where nothing was configured to know it by
-   * @param instances the last word of keepalived by instance; empty if it is not heard
-   * @param moves how often the address came to this host or left it
-   * @param lines how many lines of keepalived were understood
-   * @param malformed how many were not
+   * @param track the value in the track file, or null without a track file
+   * @param trackWhy the reason for that value
+   * @param vip the VIP's location: {@code here}, {@code elsewhere}, {@code unknown}, or {@code
+   *     unwatched} if VIP detection is not configured
+   * @param instances the last state that keepalived reported for each VRRP instance; empty without
+   *     notifications
+   * @param moves how often the VIP has arrived at or left this host
+   * @param lines the number of valid notification lines from keepalived
+   * @param malformed the number of invalid notification lines
    */
   public record AddressStatus(
       @Nullable Integer track,
@@ -185,17 +186,17 @@ public record NodeStatus(
       long malformed) {}
 
   /**
-   * The local end of a feed.
+   * The status of the local endpoint for one farm or group of tables or maps.
    *
-   * @param feed which
-   * @param started whether the leader ingests it
-   * @param ingesting whether this node does, now
-   * @param connected whether the process behind it is in reach
-   * @param events changes seen by its source
-   * @param malformed frames or rows it could not read
+   * @param feed the farm or group
+   * @param started whether ingest is enabled in the cluster
+   * @param ingesting whether this member is currently ingesting
+   * @param connected whether the local proxy or kernel is reachable
+   * @param events the number of changes that the source has observed
+   * @param malformed the number of frames or rows that the source could not parse
    * @param notAdopted see {@link SessionSource#notAdopted}
-   * @param figures what else is counted and measured of it
-   * @param sink how its sink stands
+   * @param figures the endpoint's additional metrics
+   * @param sink the status of the endpoint's sink
    */
   public record FeedStatus(
       Feed feed,
@@ -227,16 +228,16 @@ public record NodeStatus(
   }
 
   /**
-   * How a sink stands.
+   * The status of a sink, which writes records to the local proxy or kernel.
    *
    * @param state {@code IDLE}, {@code WRITING}, {@code VERIFIED}, {@code PARTIAL} or {@code FAILED}
-   * @param since when it came to stand so
-   * @param lastWrite when it was last written
-   * @param lastReports what that write did
-   * @param lastError why the last write did not come to its end, and how far it came; null if one
-   *     has since
-   * @param writes how many writes came to their end, since the start of this process
-   * @param failures how many did not
+   * @param since when that state was entered
+   * @param lastWrite the time of the last write
+   * @param lastReports the results of the last write
+   * @param lastError the cause and progress of the last failed write, or null if a later write
+   *     completed
+   * @param writes the number of completed writes since the process started
+   * @param failures the number of failed writes
    */
   public record SinkStatus(
       String state,
@@ -252,25 +253,25 @@ public record NodeStatus(
   }
 
   /**
-   * A bounded queue or buffer.
+   * The status of a bounded queue or buffer.
    *
-   * @param name such as {@code intake http f1}
-   * @param depth what waits now
-   * @param bound what may wait
-   * @param overflows how often the bound was hit
+   * @param name the queue's name, such as {@code intake http f1}
+   * @param depth the current number of queued items
+   * @param bound the capacity
+   * @param overflows how often the capacity was reached
    */
   public record QueueStatus(String name, long depth, long bound, long overflows) {}
 
   /**
-   * Facts about a member's daemon, as one member sees them. They supplement {@link MemberStatus}.
+   * Details about a member's daemon that supplement {@link MemberStatus}.
    *
    * @param name the member's name
    * @param holdsVip whether the member is reachable and reports that its host holds the VIP
-   * @param sinceLastContact the time since its last response; null for the observing member, and
-   *     for a member that has not responded since the observing member started
-   * @param version the release that it last reported; null for release 1.0.0 and earlier, which
-   *     report none
-   * @param uptime the time since it started, by its wall clock; null if it is unreachable
+   * @param sinceLastContact the time since the member's last response; null for the local member,
+   *     and for a member that has not responded since the local member started
+   * @param version the release that the member last reported; null for release 1.0.0 and earlier,
+   *     which report none
+   * @param uptime the time since the member started, by its wall clock; null if it is unreachable
    */
   public record MemberDetails(
       String name,

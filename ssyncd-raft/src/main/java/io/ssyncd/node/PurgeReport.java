@@ -5,13 +5,15 @@ import java.util.List;
 import java.util.SortedMap;
 
 /**
- * What a purge did.
+ * The result of a purge, which deletes records from the replicated state and from every member's
+ * Raft files.
  *
- * @param purged how many records of each farm and table were found and deleted; of a dry run, found
- * @param index of the entry that ended it; 0 of a dry run
- * @param done members whose files hold nothing any more of what was purged, this one included
- * @param open members in reach that were still at it when this was reported
- * @param away members out of reach: their files hold it until they are back
+ * @param purged the number of deleted records per farm, table or map; in a dry run, the number of
+ *     matching records
+ * @param index the index of the purge's last log entry; 0 in a dry run
+ * @param done the members, including this one, whose files no longer contain the purged records
+ * @param open the reachable members that had not finished when the report was created
+ * @param away the unreachable members, whose files contain the records until they reconnect
  */
 public record PurgeReport(
     SortedMap<Scope, Integer> purged,
@@ -25,7 +27,7 @@ public record PurgeReport(
     away = List.copyOf(away);
   }
 
-  /** Whether every member's files are rid of it. */
+  /** Returns whether every member has removed the purged records from its files. */
   public boolean complete() {
     return open.isEmpty() && away.isEmpty();
   }

@@ -4,19 +4,20 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Whether a member could take over one replicated subject now, such as a farm, the nftables maps, a
- * file set or a dataset. A member is ready if a failover to it would move no client and would be
- * delayed by at most {@link #MAX_DELAY}. A member that cannot tell is not ready.
+ * Describes whether a member could take over one replicated subject now, such as a farm, the
+ * nftables maps, a file set or a dataset. A member is ready if a failover to it would move no
+ * client and would be delayed by at most {@link #MAX_DELAY}. A member whose state is unknown is not
+ * ready.
  *
  * @param impact what a failover to this member would cost
  * @param reason a sentence fragment for operators, such as "the map inet shop clients is missing";
- *     empty if ready. It is sent to all members and shown on the status page, so it must contain no
- *     client data and no secret.
+ *     empty if ready. The reason is sent to all members and shown on the status page, so it must
+ *     contain no client data and no secret.
  * @param backlog the number of records that remain to be written; 0 if there are none or the
  *     subject has no records
  * @param estimate the estimated time to write the backlog
  * @param deliberate whether the operator configured this cost. A deliberate cost is displayed, but
- *     it affects neither exit codes nor the choice of leader.
+ *     affects neither exit codes nor the choice of leader.
  */
 public record Readiness(
     Impact impact, String reason, long backlog, Duration estimate, boolean deliberate) {
@@ -83,7 +84,7 @@ public record Readiness(
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
   }
 
-  /** Returns the same cost, marked as one that the operator configured. */
+  /** Returns a copy whose failover cost is marked as intended by the operator's configuration. */
   public Readiness asDeliberate() {
     return new Readiness(impact, reason, backlog, estimate, impact != Impact.NONE);
   }
@@ -103,8 +104,9 @@ public record Readiness(
   }
 
   /**
-   * Returns the worse of the two. A problem is worse than any deliberate cost; otherwise the higher
-   * impact is worse. This one wins a tie.
+   * Returns the worse of this readiness and {@code other}. An unintended failover cost is worse
+   * than one that the operator configured; otherwise the higher impact is worse. Returns this
+   * object in a tie.
    */
   public Readiness worse(Readiness other) {
     if (isProblem() != other.isProblem()) {

@@ -3,43 +3,47 @@ package io.ssyncd.node;
 import java.util.Locale;
 
 /**
- * Why a sink did not write a record. The words are part of the contract of {@code write -o json}.
- * More are added: a {@code switch} over them needs a {@code default}.
+ * The reason why a record was not written to Pound or the kernel. The names are part of the output
+ * of {@code write -o json}. Later releases may add constants, so a {@code switch} needs a {@code
+ * default}.
  */
 public enum Reason {
   /** The farm's configuration has no such listener. */
   UNKNOWN_LISTENER,
-  /** The listener has no such service, or one that keeps no sessions. */
+  /** The listener has no such service, or the service has no sticky sessions. */
   UNKNOWN_SERVICE,
   /** The service has no such backend. */
   UNKNOWN_BACKEND,
-  /** The backend of that index has another address. */
+  /** The backend at the session's backend index now has a different address. */
   ADDRESS_CHANGED,
-  /** The backend is disabled; Pound would send traffic there all the same. */
+  /** The backend is disabled, but Pound would still send the session's traffic to it. */
   DISABLED_BACKEND,
-  /** The key is longer than a frame can carry. */
+  /** The session key is too long for a frame of Pound's sync protocol. */
   KEY_SIZE,
-  /** It outlived its service's TTL, or its table's seconds: nothing is lost with it. */
+  /** The record is older than the TTL of its service or table, so skipping it loses nothing. */
   EXPIRED,
-  /** No configuration file of the farm is known, so nothing can be checked. */
+  /** The farm's configuration file is unknown, so the session cannot be validated. */
   NO_CONFIGURATION,
-  /** The file was changed after the process had read it. */
+  /** The farm's configuration file changed after Pound had loaded it. */
   CONFIGURATION_NEWER_THAN_PROCESS,
-  /** The kernel has no such table: no rule names it. */
+  /** The kernel table does not exist, because no firewall rule refers to it. */
   TABLE_MISSING,
-  /** The kernel's table takes no more entries. */
+  /** The kernel table is full. */
   TABLE_FULL,
-  /** More than one service of that port is called so: nobody can say which one is meant. */
+  /** Several services on the session's port have the same name, so the target is ambiguous. */
   AMBIGUOUS_SERVICE,
-  /** No service of that port is called so, but one has that backend: perhaps by another name. */
+  /**
+   * No service on the session's port has the expected name, but one has the session's backend and
+   * may have been renamed.
+   */
   RENAMED_SERVICE,
-  /** The table there is of another type: other keys, or another meaning of what it holds. */
+  /** The local kernel table has a different key or value type than the replicated record. */
   TYPE_DIFFERS;
 
   /**
-   * Whether the record belongs here all the same: its backend may well be there, or its table be
-   * made, and only this host could not place it. Of the others the backend is gone or was taken out
-   * of service, their time is over, or no Pound takes them: nobody could do better.
+   * Returns whether the cause is specific to this host, so that a correctly configured host could
+   * write the record. Returns false if no host could, because the backend is removed or disabled,
+   * the record has expired, or Pound cannot accept the key.
    */
   public boolean isFaultOfHost() {
     return switch (this) {
@@ -62,7 +66,7 @@ public enum Reason {
     };
   }
 
-  /** The reason in lower case, words joined by hyphens. */
+  /** Returns the name in lower case with hyphens, such as {@code table-full}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -5,44 +5,51 @@ import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A way into the log for records that no source of this host tells of. It takes part in the
- * leader's batches, under the same bounds and the same fence, and is over when the term is: what
- * was offered last may then not have been committed, and has to be offered again to whoever leads.
+ * Submits records from an external origin, such as another cluster, to the Raft log. The records
+ * join the leader's normal batches, with the same limits and fencing. The import ends with the
+ * leader's term; the caller must then offer any uncommitted records to the new leader.
  *
- * <p>Thread-safe; never blocks. {@link SyncNode#beginImport} makes one.
+ * <p>Thread-safe; never blocks. Create one with {@link SyncNode#beginImport}.
  */
 public abstract class RecordImport implements Intake, AutoCloseable {
   /**
-   * Hands over a change. Changes of one key that wait for the log are merged: the latest wins.
+   * Queues a change, replacing any queued change of the same key.
    *
-   * @return false if nothing was taken: too many wait, or {@link #isOver}
+   * @return false if the change was rejected because the queue is full or the import {@linkplain
+   *     #isOver has ended}
    */
   @Override
   public abstract boolean offer(Mutation mutation);
 
-  /** What the cluster holds now; may be a moment behind what was offered. */
+  /** Returns the replicated state, which may not include the latest offered changes yet. */
   @Override
   public abstract TableView table();
 
-  /** Nothing is written back to where the records come from. */
+  /** Does nothing, because an import never writes records back to their origin. */
   @Override
   public void replaced() {}
 
-  /** Done when all that was offered before is applied here, refused, or the import is over. */
+  /**
+   * Returns a future that completes when all earlier changes are applied locally or rejected, or
+   * when the import ends.
+   */
   public abstract CompletableFuture<Void> committed();
 
-  /** Whether nothing more is taken: it was closed, or this node's term ended. */
+  /** Returns whether the import has ended, because it was closed or this leader's term is over. */
   public abstract boolean isOver();
 
-  /** How many changes wait for the log. */
+  /** Returns the number of queued changes that have not been proposed yet. */
   public abstract int waiting();
 
   /**
-   * How many records were not admitted: by the limits of the table, or as nobody else reads them.
+   * Returns the number of records rejected because of a record limit or because some member does
+   * not support their kind.
    */
   public abstract long refused();
 
-  /** Takes nothing more; what waits is dropped, see {@link #committed}. */
+  /**
+   * Ends the import and discards queued changes. Wait for {@link #committed} first to keep them.
+   */
   @Override
   public abstract void close();
 }

@@ -1,6 +1,9 @@
 package io.ssyncd.node;
 
-/** A saved table that is not to be restored here, though it is whole; nothing was changed. */
+/**
+ * Thrown when a snapshot file is intact but must not be restored into this cluster. The replicated
+ * state is unchanged.
+ */
 public final class RestoreRefusedException extends Exception {
   private static final long serialVersionUID = 1L;
 

@@ -3,10 +3,11 @@ package io.ssyncd.node;
 import io.ssyncd.table.SavedTable;
 
 /**
- * A restore that is done.
+ * The result of a completed snapshot restore.
  *
- * @param saved what was restored
- * @param index the entry that put it in the table's place
- * @param kept records of the table that changed after the save, and stayed
+ * @param saved the header of the restored snapshot file
+ * @param index the index of the log entry that replaced the replicated state
+ * @param kept the number of records that changed after the snapshot was saved and were therefore
+ *     kept
  */
 public record RestoreReport(SavedTable saved, long index, long kept) {}

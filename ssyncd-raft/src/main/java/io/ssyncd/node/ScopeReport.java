@@ -14,20 +14,21 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * What a write did to one farm or table; the counts are of records.
+ * The result of writing the records of one farm, table or map to Pound or the kernel. All counts
+ * are numbers of records.
  *
- * @param scope the farm or table
- * @param applied written, and found in place afterwards
- * @param unchanged in place already
- * @param removed taken away because the cluster does not hold it
- * @param mismatched written, but read back as something else or not at all
- * @param extra in place, unknown to the cluster, and not to be removed
- * @param reasons how many were not written, by reason
- * @param examples of what was refused or mismatched: at most {@value #MAX_EXAMPLES} of each reason,
- *     none twice, without session keys
- * @param planned of a dry run, what a write would do, or leave as it is: at most {@value
- *     #MAX_EXAMPLES} of each verb, without session keys; empty for a write
- * @param notes what this kind of sink cannot keep, in words
+ * @param scope the farm, table or map
+ * @param applied written and verified by reading back
+ * @param unchanged already present
+ * @param removed deleted locally because the replicated state does not contain them
+ * @param mismatched written, but missing or different when read back
+ * @param extra present locally, absent from the replicated state, and left in place
+ * @param reasons the number of records not written, per reason
+ * @param examples at most {@value #MAX_EXAMPLES} distinct refused or mismatched records per reason,
+ *     without session keys
+ * @param planned in a dry run, at most {@value #MAX_EXAMPLES} examples per planned action, without
+ *     session keys; otherwise empty
+ * @param notes descriptions of data that the destination cannot store
  */
 public record ScopeReport(
     Scope scope,
@@ -40,9 +41,7 @@ public record ScopeReport(
     List<String> examples,
     List<String> planned,
     List<String> notes) {
-  /**
-   * How many examples a report carries of each reason, of what was mismatched, and of each verb.
-   */
+  /** The maximum number of examples per refusal reason, per planned action, and for mismatches. */
   public static final int MAX_EXAMPLES = 20;
 
   public ScopeReport {
@@ -53,26 +52,26 @@ public record ScopeReport(
   }
 
   /**
-   * How many records were refused, over all reasons but {@link Reason#EXPIRED}: what has outlived
-   * its time would go at once, so there is nothing to write, and nothing that an operator could do.
+   * Returns the number of refused records. {@link Reason#EXPIRED} records are excluded, because
+   * they need neither a write nor an operator's action.
    */
   public long refused() {
     return reasons.values().stream().mapToLong(Long::longValue).sum() - expired();
   }
 
-  /** How many records were passed over because their time is over. */
+  /** Returns the number of records that were skipped because they had expired. */
   public long expired() {
     return reasons.getOrDefault(Reason.EXPIRED, 0L);
   }
 
-  /** Whether everything that the cluster holds, and that still counts, is in place. */
+  /** Returns whether all unexpired replicated records were written and verified. */
   public boolean complete() {
     return refused() == 0 && mismatched == 0;
   }
 
   /**
-   * What belongs in place and is not, by the words of its reasons: refused by a {@linkplain
-   * Reason#isFaultOfHost fault of the host}, or mismatched.
+   * Returns the number of missing records per reason name. Counts mismatched records and those
+   * refused for a {@linkplain Reason#isFaultOfHost host-specific cause}.
    */
   public SortedMap<String, Long> missing() {
     SortedMap<String, Long> missing = new TreeMap<>();
@@ -94,7 +93,7 @@ public record ScopeReport(
     return copy;
   }
 
-  /** Counts up a report. Not thread-safe. */
+  /** A builder that accumulates the counts of a report. Not thread-safe. */
   public static final class Tally {
     private final Scope scope;
     private long applied;
@@ -107,7 +106,7 @@ public record ScopeReport(
     private final Map<String, Set<String>> planned = new LinkedHashMap<>();
     private final List<String> notes = new ArrayList<>();
 
-    /** An empty report on {@code scope}. */
+    /** Creates a builder for {@code scope} with all counts at zero. */
     public Tally(Scope scope) {
       this.scope = scope;
     }
@@ -118,25 +117,25 @@ public record ScopeReport(
       return this;
     }
 
-    /** Counts records that were in place. */
+    /** Counts records that were already present and needed no write. */
     public Tally unchanged(long count) {
       unchanged += count;
       return this;
     }
 
-    /** Counts records that were taken away. */
+    /** Counts records that were deleted locally. */
     public Tally removed(long count) {
       removed += count;
       return this;
     }
 
-    /** Counts records in place that the cluster does not know. */
+    /** Counts local records that are absent from the replicated state. */
     public Tally extra(long count) {
       extra += count;
       return this;
     }
 
-    /** Counts a record that was read back otherwise than written. */
+    /** Counts a record that was missing or different when read back. */
     public Tally mismatched(String example) {
       mismatched++;
       return example(examples, "", () -> example);
@@ -150,14 +149,14 @@ public record ScopeReport(
     /**
      * Counts a record that was refused.
      *
-     * @param example asked only while there is room for it
+     * @param example called only until the limit of examples is reached
      */
     public Tally refused(Reason reason, Supplier<String> example) {
       reasons.merge(reason, 1L, Long::sum);
       return example(examples, reason.word() + ": ", example);
     }
 
-    /** Counts records that were refused for one reason, of which one example tells all. */
+    /** Counts several records that were refused for the same reason, with one example for all. */
     public Tally refused(Reason reason, long count, String example) {
       if (count > 0) {
         reasons.merge(reason, count, Long::sum);
@@ -167,22 +166,22 @@ public record ScopeReport(
     }
 
     /**
-     * Says of one record what a write would do with it; counts nothing.
+     * Adds an example of an action that a dry run would perform, without changing any count.
      *
-     * @param verb such as {@code write} or {@code remove}
-     * @param record asked only while there is room for it
+     * @param verb the action, such as {@code write} or {@code remove}
+     * @param record describes the record; called only until the limit of examples is reached
      */
     public Tally planned(String verb, Supplier<String> record) {
       return example(planned, verb + " ", record);
     }
 
-    /** Adds a sentence on what the sink cannot keep. */
+    /** Adds a note about data that Pound or the kernel cannot store. */
     public Tally note(String note) {
       notes.add(note);
       return this;
     }
 
-    /** The report as it stands. */
+    /** Builds a report from the current counts. */
     public ScopeReport report() {
       return new ScopeReport(
           scope,
@@ -201,7 +200,10 @@ public record ScopeReport(
       return of.values().stream().flatMap(Set::stream).toList();
     }
 
-    /** Each kind has room of its own: of a common one there are never too many for a rare one. */
+    /**
+     * Adds an example. Each category has its own limit, so that frequent errors do not crowd out
+     * rare ones.
+     */
     private Tally example(Map<String, Set<String>> of, String kind, Supplier<String> text) {
       Set<String> same = of.computeIfAbsent(kind, unused -> new LinkedHashSet<>());
       if (same.size() < MAX_EXAMPLES) {

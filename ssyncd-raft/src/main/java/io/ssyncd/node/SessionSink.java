@@ -10,23 +10,24 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Where sessions are written to: a Pound, or the kernel's tables.
+ * Writes replicated records to a local destination: a Pound proxy or the kernel's tables.
  *
- * <p>{@link #write} may take long, is called by one thread at a time and ends early, with an {@link
- * InterruptedException}, when that thread is interrupted.
+ * <p>{@link #write} may block for a long time and is called by one thread at a time. It must throw
+ * {@link InterruptedException} when that thread is interrupted.
  */
 public interface SessionSink {
-  /** Which feed this is the sink of. */
+  /** Returns the farm, or group of tables or maps, that this sink writes. */
   Feed feed();
 
   /**
-   * Brings the process behind the sink to the state of the order: looks at what it holds, writes
-   * only what is missing or older there, reads it back.
+   * Brings Pound or the kernel up to date: reads the current records, writes the missing or
+   * outdated ones, and reads them back.
    *
-   * @return a report for each scope of the order, and for each scope found to need one
-   * @throws IOException if the process cannot be reached or stops answering: nothing is known of
-   *     what it holds then; the message names it
-   * @throws FencedException if the order's fence fell on the way
+   * @return a report for each requested farm, table or map, and for any other that needed changes
+   * @throws IOException if the destination is unreachable or stops responding; its contents are
+   *     then unknown, and the message names it
+   * @throws FencedException if the order's fence became invalid during the write, for example
+   *     because leadership was lost
    */
   List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException;
@@ -45,42 +46,42 @@ public interface SessionSink {
   }
 
   /**
-   * An entry of the log changed these records; or, if there are none, any may have changed. For a
-   * sink that does not look at all records each time. Called by the thread that applies entries:
-   * returns at once.
+   * Notifies the sink of records that a log entry changed, so that it can write incrementally. An
+   * empty list means that any record may have changed. Called on the thread that applies log
+   * entries; must not block.
    */
   default void changed(List<Mutation> mutations) {}
 
-  /** How many records the write that is under way has yet to write; empty if that is not known. */
+  /** Returns the number of records that the running write has yet to send, or empty if unknown. */
   default OptionalLong left() {
     return OptionalLong.empty();
   }
 
   /**
-   * Whether a process is in reach that was never written: it came in the place of the one that was,
-   * and knows nothing. Never blocks.
+   * Returns whether the proxy was restarted and the new, reachable process has not received any
+   * records yet. Never blocks.
    */
   default boolean isUnwritten() {
     return false;
   }
 
   /**
-   * The scopes that were written and have nothing any more: kernel tables that were made anew, each
-   * told once, and a proxy that was restarted, until it is written. For a sink that is kept
-   * current; asked some times a second, by one thread. Takes no more than a hundredth of the time.
+   * Returns the farms, tables or maps that lost their contents after a write. A re-created kernel
+   * table is reported once, and a restarted proxy until it is written. One thread polls this
+   * several times a second during standby sync, so it must use at most 1% of that thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();
   }
 
   /**
-   * Whether nothing is left of what an earlier write could not do there: what it wanted to write is
-   * gone from the cluster, or what refused it is not in the way any more. Never blocks.
+   * Returns whether the failures in an earlier write report are obsolete, because the affected
+   * records were deleted or the cause is fixed. Never blocks.
    */
   default boolean isOver(ScopeReport report) {
     return false;
   }
 
-  /** What is wrong with it now. Never blocks. */
+  /** Returns the sink's current warnings. Never blocks. */
   List<Warning> warnings();
 }

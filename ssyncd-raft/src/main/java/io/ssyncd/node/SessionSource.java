@@ -5,25 +5,28 @@ import io.ssyncd.session.SessionRecord;
 import java.util.List;
 
 /**
- * Where sessions come from: a Pound, or the kernel's tables. A node starts a source only on the
- * leader, after the table was written. At all other times the source is stopped or, if it
- * {@linkplain #supportsStandby supports that}, in standby mode.
+ * Reads record changes from a local Pound proxy or the kernel's tables. A source is started only on
+ * the leader, after the replicated state was written locally. At all other times the source is
+ * stopped or, if it {@linkplain #supportsStandby supports that}, in standby mode.
  *
- * <p>{@link #start}, {@link #startStandby}, {@link #stop} and {@link #resync} are called by one
- * thread of the node and return soon: they never wait for the process behind the source.
+ * <p>One thread calls {@link #start}, {@link #startStandby}, {@link #stop} and {@link #resync}.
+ * These methods must return quickly and never wait for the proxy or the kernel.
  */
 public interface SessionSource {
-  /** Which feed this is the source of. */
+  /** Returns the farm, or group of tables or maps, that this source reads. */
   Feed feed();
 
   /**
-   * Begins to report: first what differs between the process behind the source and {@link
-   * Intake#table()} (the newer one wins; what is missing there is not deleted here), then every
-   * change.
+   * Starts reporting changes. The source first reports local records that are new or newer than
+   * those in {@link Intake#table()}, and then every change. Replicated records that are missing
+   * locally are not deleted.
    */
   void start(Intake intake);
 
-  /** Reports nothing more, from the return of this call on. Does nothing on a stopped source. */
+  /**
+   * Stops the source, which reports no change after this call returns. Does nothing if already
+   * stopped.
+   */
   void stop();
 
   /**
@@ -57,47 +60,45 @@ public interface SessionSource {
   }
 
   /**
-   * The intake dropped changes of this feed and has room again: look at everything once more and
-   * report what differs.
+   * Compares all local records with the replicated state and reports the differences. Called when
+   * the ingest queue has drained after an overflow dropped changes.
    */
   void resync();
 
   /**
-   * Whether the process behind it takes what is written but tells nothing of what happens there,
-   * and will not by itself. Nothing can be collected from it, so a node that has one lets another
-   * lead that hears more. Never blocks.
+   * Returns whether the proxy accepts writes but persistently sends no session events. Its sessions
+   * cannot be replicated, so the leader hands over to a member with a working proxy. Never blocks.
    */
   default boolean isDeaf() {
     return false;
   }
 
   /**
-   * How many records the process behind it had when this node began to lead that a policy keeps out
-   * of the cluster until their clients come again; 0 while it is stopped. Never blocks.
+   * Returns the number of records that existed locally at promotion and that policy excludes from
+   * replication until their clients return. Returns 0 while stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;
   }
 
   /**
-   * How many changes clients made in the process behind it, as far as it can tell them from what
-   * was written there, and from what it was asked for; since the start of this process. 0 where
-   * that is not told. Never blocks.
+   * Returns the number of changes caused by clients since the daemon started, excluding the
+   * daemon's own writes and dumps where possible. Returns 0 if unsupported. Never blocks.
    */
   default long traffic() {
     return 0;
   }
 
-  /** What an operator should know of it now; for {@code status} and metrics. Never blocks. */
+  /** Returns the source's state for {@code status} and metrics. Never blocks. */
   SourceStatus status();
 
   /**
-   * How a source stands.
+   * The connection state and counters of a source.
    *
-   * @param connected whether the process or the table behind it is in reach
-   * @param events changes it has seen since the start of this process
-   * @param malformed frames or rows it could not read since the start of this process
-   * @param warnings what is wrong now, each with a code for scripts
+   * @param connected whether the proxy or kernel table is reachable
+   * @param events the number of changes seen since the daemon started
+   * @param malformed the number of unparsable frames or rows since the daemon started
+   * @param warnings the current warnings
    */
   record SourceStatus(boolean connected, long events, long malformed, List<Warning> warnings) {
     public SourceStatus {

@@ -4,9 +4,9 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 
 /**
- * Takes the records that clients create or use on this host while its source is not started. The
- * node sends them to the leader, which merges them into the cluster. Nothing can be deleted this
- * way. Thread-safe; never blocks.
+ * Accepts the records that clients create or use on this host while it is not ingesting as the
+ * leader. The records are forwarded to the leader, which merges them into the replicated state.
+ * Deletions are not supported. Thread-safe; never blocks.
  */
 public interface StandbyIntake {
   /**
@@ -16,9 +16,15 @@ public interface StandbyIntake {
    */
   void offer(SessionRecord record);
 
-  /** This node's replica, with times converted to this host's clock. It is stale in a split. */
+  /**
+   * Returns the local replica, with timestamps converted to this host's clock. The replica is stale
+   * during a network partition.
+   */
   TableView table();
 
-  /** See {@link Intake#readsLabels}. */
+  /**
+   * Returns whether all members support session keys that identify a service by label; see {@link
+   * Intake#readsLabels}.
+   */
   boolean readsLabels();
 }

@@ -3,12 +3,13 @@ package io.ssyncd.node;
 import java.util.List;
 
 /**
- * Something that works beside a node, and is shown in its status. Never blocks; from any thread.
+ * An additional component whose warnings and queues appear in the member's status. Methods may be
+ * called from any thread and must not block.
  */
 public interface StatusPart {
-  /** What an operator should look at. */
+  /** Returns the component's current warnings. */
   List<Warning> warnings();
 
-  /** Its bounded queues. */
+  /** Returns the status of the component's bounded queues. */
   List<NodeStatus.QueueStatus> queues();
 }

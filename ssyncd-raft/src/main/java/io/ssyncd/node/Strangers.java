@@ -13,7 +13,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The users of this host other than root and the daemon's own, and what they can do to a file. */
+/**
+ * A file permission check that detects whether untrusted local users can modify a file. Only root
+ * and the daemon's user are trusted by default.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class Strangers {
   private static final int KIND = 0170000;
   private static final int LINK = 0120000;
@@ -25,9 +30,9 @@ public final class Strangers {
   private final Set<Integer> known = new HashSet<>(Set.of(0));
 
   /**
-   * All but root and the user of this process.
+   * Creates a check that trusts root and the daemon's user.
    *
-   * @param owned who owns one of these is no stranger either
+   * @param owned paths whose owners are trusted as well
    */
   public Strangers(Path... owned) throws IOException {
     self = (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
@@ -38,17 +43,18 @@ public final class Strangers {
   }
 
   /**
-   * How strangers can change a file, or put another in its place.
+   * A permission problem that lets untrusted users modify or replace a file.
    *
-   * @param at what they can change: the file itself, or a directory above it
-   * @param everybody whether every user can
-   * @param text who can, and the command that ends it
+   * @param at the modifiable path: the file itself or a parent directory
+   * @param everybody whether every user can modify the path
+   * @param text a message that says who has access and how to fix it
    */
   public record Way(Path at, boolean everybody, String text) {}
 
   /**
-   * Looks at a file, where it lies and where links lead. Of a sticky directory, such as /tmp, only
-   * the owner of a file takes it away; but what is missing may be put there by anybody.
+   * Returns the permission problems of a file, its parent directories and their symlink targets. A
+   * sticky directory such as /tmp protects an existing file, but any user can create a missing one
+   * there.
    */
   public List<Way> ways(Path path) throws IOException {
     Path there = path.toAbsolutePath();
@@ -92,7 +98,10 @@ public final class Strangers {
     return Optional.ofNullable(text).map(said -> new Way(at, everybody, said));
   }
 
-  /** This process may make files there by the same right as strangers: it has to own it first. */
+  /**
+   * Returns a shell command that removes the write permission. The command includes a chown if the
+   * daemon itself relies on that permission.
+   */
   private String cure(String less, Path at) throws IOException {
     boolean needs = Files.isDirectory(at) && Files.isWritable(at);
     needs &= self != 0 && !of(at, "uid").equals(self);
@@ -100,9 +109,13 @@ public final class Strangers {
     return owner + "chmod " + less + " " + at;
   }
 
-  /** Whether a stranger is in a group; one that this host's own files do not name may have some. */
+  /**
+   * Returns whether a group has an untrusted member. A group that is missing from /etc/group is
+   * assumed to have one.
+   */
   private boolean hasStrangers(String gid) throws IOException {
-    Set<String> names = new HashSet<>(Set.of("")); // what a list without members has
+    Set<String> names =
+        new HashSet<>(Set.of("")); // Splitting an empty member list yields the empty string.
     for (String[] user : table("/etc/passwd")) {
       if (known.contains(Integer.valueOf(user[2]))) {
         names.add(user[0]);
@@ -118,7 +131,10 @@ public final class Strangers {
     return true;
   }
 
-  /** A table of users or groups; their numbers are in the third column. */
+  /**
+   * Parses /etc/passwd or /etc/group into rows, keeping those with a numeric ID in the third
+   * column.
+   */
   private static List<String[]> table(String file) throws IOException {
     if (!Files.exists(Path.of(file))) {
       return List.of();
@@ -129,7 +145,10 @@ public final class Strangers {
         .toList();
   }
 
-  /** Why a link is not followed: a stranger made it. Empty if it is none, or may be followed. */
+  /**
+   * Returns an error text if the file is a symbolic link owned by an untrusted user, and empty
+   * otherwise.
+   */
   public static Optional<String> link(Path file) throws IOException {
     return !Files.isSymbolicLink(file) || new Strangers().known.contains(of(file, "uid"))
         ? Optional.empty()

@@ -42,8 +42,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster node: the table, the log that replicates it, and the local ends that feed it and are
- * written from it. The public face of the library.
+ * One cluster member, and the library's main entry point. Combines the replicated state, the Raft
+ * log, and the sources and sinks for the local proxies and kernel.
  *
  * <p>Thread-safe.
  */
@@ -61,21 +61,21 @@ public final class SyncNode implements AutoCloseable {
   private final List<StatusPart> beside = new CopyOnWriteArrayList<>();
 
   /**
-   * A node that is not started yet.
+   * Creates a member without starting it.
    *
-   * @param config what it is to be
-   * @param log the log it replicates through; closed with the node
-   * @param endpoints what opens its local ends; none on a witness
+   * @param config the member's configuration
+   * @param log the Raft log, which is closed with the member
+   * @param endpoints the factories for local sources and sinks; empty on a witness
    */
   public SyncNode(NodeConfig config, ReplicatedLog log, List<EndpointFactory> endpoints) {
     this(config, log, endpoints, List.of());
   }
 
   /**
-   * The same, with more in its log than the table.
+   * Creates a member whose Raft log also carries the entries of additional services.
    *
-   * @param services the same on every member, witnesses too; entries for them wait for those that
-   *     have them not yet
+   * @param services must be the same on every member, including witnesses; a service's entries are
+   *     held back until all members have the service
    */
   public SyncNode(
       NodeConfig config,
@@ -104,9 +104,10 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Opens the data directory and joins the cluster; does not wait for a leader.
+   * Opens the data directory and joins the cluster, without waiting for a leader.
    *
-   * @throws LogRefusedException if the directory, the address or the cluster do not allow it
+   * @throws LogRefusedException if the data directory or network address is unusable, or the
+   *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
     NodeParts.Audience audience = new NodeParts.Audience(listeners, beside);
@@ -116,29 +117,32 @@ public final class SyncNode implements AutoCloseable {
                 config, tuning, raft, table, services, endpoints, host, directory, audience));
   }
 
-  /** Hears of the node's first state and of every change, if called before {@link #start}. */
+  /**
+   * Registers a listener for state changes. A listener registered before {@link #start} also
+   * receives the initial state.
+   */
   public void onChange(NodeChange.Listener listener) {
     listeners.add(listener);
   }
 
-  /** Shows something that works beside the node in its status from now on. */
+  /** Adds a component's warnings and queues to this member's status. */
   public void show(StatusPart part) {
     beside.add(part);
   }
 
-  /** The name of the cluster that it is, or wants to be, a member of. */
+  /** Returns the configured cluster name. */
   public String cluster() {
     return config.log().cluster();
   }
 
-  /** Where the node stands. Never blocks. */
+  /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
     return running().status.now();
   }
 
   /**
-   * For how long one of the threads that the node lives on has made no progress: a moment if all is
-   * well. A node that stands still for many seconds is of no use in this process. Never blocks.
+   * Returns the longest time for which an essential thread has made no progress; normally close to
+   * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
     Duration node = running().ticks.stalled();
@@ -146,29 +150,35 @@ public final class SyncNode implements AutoCloseable {
     return node.compareTo(log) > 0 ? node : log;
   }
 
-  /** How the sinks stand that are kept current while another node leads. Never blocks. */
+  /**
+   * Returns the status of standby sync, which writes replicated records locally while another
+   * member leads. Never blocks.
+   */
   public FollowedSinks followed() {
     return running().followerWrites.status();
   }
 
-  /** How often bounds of the log were reached and strangers refused, by name. Never blocks. */
+  /**
+   * Returns the Raft log's counters of exceeded limits and rejected unauthenticated peers, by name.
+   * Never blocks.
+   */
   public Map<String, Long> counters() {
     return raft.counters();
   }
 
-  /** What the log takes on this host's disk; looks at its directory. */
+  /** Returns the Raft log's disk usage. Reads the log directory. */
   public LogFigures logFigures() {
     return raft.figures();
   }
 
-  /** What the cluster holds, as far as this node has applied it. */
+  /** Returns the replicated state as applied on this member. */
   public TableView table() {
     return table;
   }
 
   /**
-   * Which feeds are to be live: what the configuration names and what operators started, less what
-   * they stopped, as far as this node has applied it. Never blocks.
+   * Returns the farms and record kinds that should be replicated: those configured or started by an
+   * operator, minus those stopped by an operator. Uses the local replica and never blocks.
    */
   public SortedSet<Feed> wantedFeeds() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
@@ -178,14 +188,13 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Exchanges what may change while a node runs: which feeds there are, what opens them, the bounds
-   * of the table, which sinks are kept current, and whom the configuration names as members, which
-   * is held against the log. A feed that is opened anew is written and collected from the
-   * beginning, like one that an operator starts.
+   * Applies a reloaded configuration: the replicated farms and their factories, the record limits,
+   * the standby sync settings, and the expected member list. A reopened farm is written and
+   * ingested from scratch.
    *
-   * @param next of which these are taken; the rest stays as it was at the start
-   * @param kinds what opens local ends from now on
-   * @param again which of the live feeds are to be opened anew
+   * @param next the new configuration; all other settings keep their startup values
+   * @param kinds the factories for local sources and sinks from now on
+   * @param again selects the active feeds to close and reopen
    */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> again) {
     NodeParts now = running();
@@ -194,58 +203,60 @@ public final class SyncNode implements AutoCloseable {
     now.exchange(next, endpoints, again);
   }
 
-  /** Hears of every entry that is applied here, from now on. */
+  /** Registers a listener for every log entry that this member applies from now on. */
   public void onApplied(TableListener listener) {
     table.onApplied(listener);
   }
 
-  /** Hears of nothing more; a call that has begun still ends. */
+  /** Unregisters a listener. A callback that is already running still completes. */
   public void noMore(TableListener listener) {
     table.noMore(listener);
   }
 
   /**
-   * Writes the table into this host's Pound and kernel. One write at a time: a second one waits.
+   * Writes the replicated state to this host's Pound and kernel. Concurrent requests run one at a
+   * time.
    *
-   * @return the report; never fails but for an unexpected error
+   * @return the report; the future fails only on an internal error
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
     return running().writes.write(request);
   }
 
   /**
-   * Commits an operator's wish.
+   * Commits an operator's command to the Raft log.
    *
-   * @return done when this node has applied it; or fails with {@link LogUnavailableException}, or
-   *     with {@link IllegalArgumentException} if it cannot be committed at all, or with {@link
-   *     UnknownFarmException} if it stops or clears a farm that nobody knows
+   * @return a future that completes when this member has applied the command. The future fails with
+   *     {@link LogUnavailableException}, with {@link IllegalArgumentException} if the command is
+   *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     return running().operatorCommands.execute(operation);
   }
 
   /**
-   * Drops records from the cluster, and from the kernel's tables of every member that is up; a
-   * Pound keeps its sessions, for it knows no way to delete them.
+   * Deletes records from the replicated state and from the kernel tables of every running member.
+   * Pound keeps its sessions, because it has no delete operation.
    *
-   * @param kind of this kind
-   * @param scope of this farm or table alone; null for all of the kind
-   * @return how many rows each of this host's tables lost; or fails as {@link #execute} does, or
-   *     with an {@link java.io.IOException} if the cluster was cleared but a table could not be
+   * @param kind the record kind to clear
+   * @param scope the farm, table or map to clear; null for all of the kind
+   * @return the number of rows removed from each local table. The future fails like {@link
+   *     #execute}, or with an {@link java.io.IOException} if only a local table could not be
+   *     cleared.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
     return running().operatorCommands.clear(kind, scope);
   }
 
   /**
-   * Makes the cluster forget records: deletes them on all members, takes them out of the kernel's
-   * tables of those that are up, and moves every member's log and snapshot on until no file holds
-   * what was before. A Pound keeps its sessions, and files that operators saved are theirs. Blocks,
-   * for some seconds.
+   * Erases records permanently. Deletes them from the replicated state and from the kernel tables
+   * of running members, then compacts every member's Raft log so that no file contains them.
+   * Pound's sessions and snapshot files saved by operators are not affected. Blocks for several
+   * seconds.
    *
-   * @param which of the records that are held now
-   * @param dryRun whether to count them and do nothing
-   * @throws LogUnavailableException if it is not known to be done: purge again
+   * @param which selects among the current records
+   * @param dryRun whether to only count the matching records
+   * @throws LogUnavailableException if the outcome is unknown; repeat the purge
    */
   public PurgeReport purge(Predicate<SessionRecord> which, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
@@ -253,12 +264,12 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Saves what the cluster holds: a barrier, then the records of one index. Blocks.
+   * Saves a consistent snapshot of the replicated state after a read barrier. Blocks.
    *
-   * @param to takes the bytes of a {@link SavedTable}; flushed, not closed
-   * @return what the file begins with
-   * @throws LogUnavailableException without a majority; nothing was written
-   * @throws java.io.IOException as {@code to} does
+   * @param to receives the bytes of a {@link SavedTable}; flushed, but not closed
+   * @return the header of the snapshot
+   * @throws LogUnavailableException if there is no quorum; nothing was written
+   * @throws java.io.IOException if writing to {@code to} fails
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
@@ -266,10 +277,10 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * The same, but for a table with keys that must not be told.
+   * Saves a snapshot of the replicated state unless it contains a key that must not be disclosed.
    *
-   * @param withheld whether a key must not be told
-   * @return empty if there is one: nothing was written then
+   * @param withheld tests whether a key must not be disclosed
+   * @return the header of the snapshot, or empty if such a key exists and nothing was written
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
@@ -277,14 +288,14 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Replaces the table, on all members, by a saved one, but for records that changed after the
-   * save. The table stays as it is until everything is there. Blocks, for as long as the stream
-   * comes and is committed; one restore at a time.
+   * Replaces the replicated state on all members with a saved snapshot, keeping records that
+   * changed after the save. The replacement is atomic. Blocks until the whole stream is committed;
+   * only one restore runs at a time.
    *
-   * @param otherCluster whether the table of a cluster of another name is taken
-   * @throws io.ssyncd.table.UnusableSnapshotException if the bytes are damaged; says where
-   * @throws RestoreRefusedException if they are whole, but not for here
-   * @throws LogUnavailableException if it is not known to be committed: restore again
+   * @param otherCluster whether to accept a snapshot from a cluster with a different name
+   * @throws io.ssyncd.table.UnusableSnapshotException if the snapshot is damaged
+   * @throws RestoreRefusedException if the snapshot is intact but does not fit this cluster
+   * @throws LogUnavailableException if the outcome is unknown; repeat the restore
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
@@ -292,18 +303,18 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Drops what a restore that was broken off has gathered, which is shown as a warning. Blocks.
+   * Discards the staged records of an interrupted restore, which clears its warning. Blocks.
    *
-   * @return whether there was any
+   * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
     return running().snapshots.abandon();
   }
 
   /**
-   * Has every member note its digest at one entry of the log, and compares them.
+   * Compares the checksums of all members' replicated state at one log index.
    *
-   * @return the comparison, in which members out of reach are named; or fails with {@link
+   * @return a report that also names unreachable members; the future may fail with {@link
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
@@ -311,11 +322,11 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Finds out which records two members hold otherwise, at one entry of the log. Blocks.
+   * Finds the records that differ between two members at one log index. Blocks.
    *
-   * @param most how many differing records are wanted, up to {@link TableDiffs#MAX_RECORDS}
-   * @throws IllegalArgumentException if these are not two members
-   * @throws LogUnavailableException if no entry can be committed, or one of them does not answer
+   * @param most the maximum number of records to list, up to {@link TableDiffs#MAX_RECORDS}
+   * @throws IllegalArgumentException if the names are not two different members
+   * @throws LogUnavailableException if no entry can be committed or a member does not respond
    */
   public TableDiff diff(String first, String second, int most)
       throws LogUnavailableException, InterruptedException {
@@ -323,22 +334,25 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Opens a way into the log for records that no source of this host tells of, such as those of
-   * another cluster. Only the leader has one.
+   * Starts an import of external records, such as those of another cluster. Works only on the
+   * leader.
    *
-   * @param name what they come from, for the log
-   * @return the way; or fails with {@link LogUnavailableException}, naming who leads
+   * @param name the origin of the records, for log messages
+   * @return the import; on a follower, the future fails with a {@link LogUnavailableException} that
+   *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
     return running().imports.begin(name);
   }
 
   /**
-   * What this member's log still tells of some records. Blocks, for seconds if the log is long.
+   * Returns the change history of records from this member's Raft log. May block for seconds if the
+   * log is long.
    *
-   * @param who whose records
-   * @param mostChanges how many changes of each are told, up to {@link Histories#MAX_CHANGES}
-   * @throws LogUnavailableException if the log is not running, or too many read it
+   * @param who selects the records by key
+   * @param mostChanges the maximum number of changes per record, up to {@link
+   *     Histories#MAX_CHANGES}
+   * @throws LogUnavailableException if the log is not running or too many queries are waiting
    */
   public LogHistory history(Predicate<SessionKey> who, int mostChanges)
       throws LogUnavailableException, InterruptedException {
@@ -347,7 +361,7 @@ public final class SyncNode implements AutoCloseable {
     return running().histories.read(who, held, mostChanges);
   }
 
-  /** The records that the table holds of somebody, as many as are wanted at most. */
+  /** Returns up to {@code most} replicated records whose keys match the filter. */
   public List<SessionRecord> find(Predicate<SessionKey> who, int most) {
     List<SessionRecord> found = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
@@ -365,40 +379,45 @@ public final class SyncNode implements AutoCloseable {
     return running().members.details();
   }
 
-  /** The last changes of leader that this node saw, the newest first. Never blocks. */
+  /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
     return running().leaders.newest();
   }
 
-  /** How many changes of records were applied since this process started. Never blocks. */
+  /** Returns the number of record changes applied since the daemon started. Never blocks. */
   public long mutations() {
     return table.mutations();
   }
 
   /**
-   * Whether a record's key is somebody's secret, such as a password; where this host does not know
-   * how the service of a session knows its clients, it counts as one. Never blocks.
+   * Returns whether a record's key may contain a secret, such as a password. A session key counts
+   * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
     return running().feeds.isSecret(key);
   }
 
-  /** The kinds of records that this node was set up for. */
+  /** Returns the endpoint factories, one for each enabled record kind. */
   public List<EndpointFactory> kinds() {
     return endpoints;
   }
 
-  /** What the processes of this host know of records. */
+  /**
+   * Returns a view that translates records between their replicated form and this host's proxy
+   * configuration.
+   */
   public HostRecords known() {
     return running().feeds;
   }
 
   /**
-   * Hands leadership to a member; on a follower, asks the leader to.
+   * Transfers leadership to a member (Ongaro's dissertation, section 3.10). A follower forwards the
+   * request to the leader.
    *
-   * @param member whom to; null for the reachable voter that traffic comes to, or that is furthest
-   * @return done when that member leads; or fails with {@link LogUnavailableException}, or with
-   *     {@link IllegalArgumentException} if it cannot lead
+   * @param member the successor; null selects the best reachable member
+   * @return a future that completes when the successor leads. The future fails with {@link
+   *     LogUnavailableException}, or with {@link IllegalArgumentException} if the member is not
+   *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
     return running().leadershipControl.transferTo(member);
@@ -415,53 +434,53 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * The member that this node would hand leadership on to at once if it got it, because it could
-   * not serve what that one can; empty if it would keep it. Never blocks.
+   * Returns the better-prepared member to which this member would immediately transfer leadership
+   * if elected, or empty if it would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
     return Optional.ofNullable(running().transfers.better());
   }
 
-  /** Whether {@link #takeOutOfService} holds. Never blocks. */
+  /**
+   * Returns whether this member is in maintenance mode; see {@link #takeOutOfService}. Never
+   * blocks.
+   */
   public boolean isOutOfService() {
     return running().outOfService.is();
   }
 
   /**
-   * Has this node stand aside, or no longer: it votes and replicates, and neither leads nor draws
-   * the address; if it leads now, it hands leadership on as soon as another member can lead. That
-   * holds until it is ended, after a restart too.
+   * Turns maintenance mode on or off. In maintenance mode, the member votes and replicates, but
+   * gives up leadership and the VIP as soon as another member can lead. The mode persists across
+   * restarts.
    *
-   * @throws IllegalArgumentException if this is a witness, which serves nobody
-   * @throws IOException if it could not be kept; nothing has changed then
+   * @throws IllegalArgumentException if this member is a witness
+   * @throws IOException if the mode could not be saved; the mode is then unchanged
    */
   public void takeOutOfService(boolean out) throws IOException {
     running().leadershipControl.setMaintenanceMode(out);
   }
 
-  /**
-   * Takes a member into the cluster, or gives one a new address; see {@link
-   * ReplicatedLog#addMember}.
-   */
+  /** Adds a member to the cluster, or changes its address; see {@link ReplicatedLog#addMember}. */
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
     NodeParts unused = running();
     return raft.addMember(name, address);
   }
 
-  /** Takes a member out of the cluster; see {@link ReplicatedLog#removeMember}. */
+  /** Removes a member from the cluster; see {@link ReplicatedLog#removeMember}. */
   public CompletableFuture<Void> removeMember(String name, boolean force) {
     NodeParts unused = running();
     return raft.removeMember(name, force);
   }
 
-  /** Completes with the reason when the node has halted and cannot go on in this process. */
+  /** Returns a future that completes with the reason when a fatal error halts this member. */
   public CompletableFuture<String> halted() {
     return lifecycle.haltReason();
   }
 
   /**
-   * Commits what its sources have said, hands leadership on where it can, stops the feeds and
-   * leaves. Waits for that, within bounds; may be called more than once.
+   * Commits pending local changes, transfers leadership if possible, and stops replication. Each
+   * step has a timeout. Idempotent.
    */
   @Override
   public void close() {
@@ -472,12 +491,15 @@ public final class SyncNode implements AutoCloseable {
     return lifecycle.requireStarted();
   }
 
-  /** Whether clears are carried out here already, for tests. */
+  /**
+   * Returns whether this member has caught up enough to apply clear commands to its kernel. For
+   * tests.
+   */
   boolean clearsAreReady() {
     return running().clears.isReady();
   }
 
-  /** What was ingested, for tests. */
+  /** Returns the counters of ingested batches and changes. For tests. */
   IngestCounters ingested() {
     return running().leaderTerms.ingested();
   }

@@ -3,7 +3,7 @@ package io.ssyncd.node;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a planned handover should start now; see {@link SyncNode#checkTransfer}.
+ * The decision whether a planned handover should start now; see {@link SyncNode#checkTransfer}.
  *
  * @param target the member that would lead; null if no member could
  * @param reason why to wait or to refuse; empty otherwise

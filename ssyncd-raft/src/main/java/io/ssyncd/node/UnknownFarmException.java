@@ -1,10 +1,13 @@
 package io.ssyncd.node;
 
-/** An operator named a farm that is neither configured, nor started or stopped, nor held. */
+/**
+ * Thrown when a command names a farm that is not configured, was never started or stopped, and has
+ * no sessions.
+ */
 public final class UnknownFarmException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** Names it, and those that are known. */
+  /** Creates the exception with a message that names the unknown farm and lists the known ones. */
   public UnknownFarmException(String message) {
     super(message);
   }

@@ -7,11 +7,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something an operator should look at. Two warnings are equal if their codes and texts are equal;
- * the fields only repeat facts of the text for programs.
+ * A problem that needs an operator's attention. Two warnings are equal if their codes and texts are
+ * equal; the fields only repeat facts of the text for programs.
  *
- * @param code stable, for scripts: lower-case words joined by hyphens, such as {@code two-nodes}
- * @param text for people: what is wrong and what to do. Its wording may change in any release.
+ * @param code a stable identifier for scripts, such as {@code two-nodes}
+ * @param text the problem and its remedy; the wording may change in any release
  * @param fields facts for programs, sorted by name; docs/reference/warnings.md lists them. The
  *     status page and the metrics show {@code member} and {@code subject}, so these must not
  *     identify a client.

@@ -3,89 +3,95 @@ package io.ssyncd.node;
 import java.util.Locale;
 
 /**
- * The warnings of a node itself; sources and sinks have codes of their own. The words are stable,
- * for scripts; docs/reference/warnings.md says what to do.
+ * The codes of the warnings that a member raises; sources and sinks define their own. The codes are
+ * stable for scripts, and docs/reference/warnings.md lists the remedies.
  */
 public enum WarningCode {
-  /** Two voters: when one is gone, nothing is committed. */
+  /** The cluster has only two voters, so nothing can be committed if one fails. */
   TWO_NODES,
-  /** No majority is in reach. */
+  /** A majority of the voting members is not reachable. */
   NO_QUORUM,
-  /** The others do not know this node: it was not taken in yet, or was taken out. */
+  /** This member has not been added to the cluster yet, or was removed. */
   NOT_A_MEMBER,
-  /** The cluster's members are not those of this node's configuration file. */
+  /** The cluster's membership differs from this member's configuration file. */
   MEMBERS_DIFFER,
-  /** A member does not answer. */
+  /** A member does not respond. */
   MEMBER_UNREACHABLE,
-  /** A member's table is far behind the log. */
+  /** A member's applied index is far behind the Raft log. */
   LAG,
-  /** Members hold different tables at one index. */
+  /** The members' replicated states have different checksums at the same log index. */
   DIGEST_DIFFERS,
-  /** A restore has not put its records into the table yet, or never will. */
+  /** A snapshot restore is still running or was interrupted. */
   RESTORE_UNFINISHED,
   /** A member's clock differs from this node's. */
   CLOCK_OFFSET,
-  /** A bound of the table is reached; new records are not kept. */
+  /** A record limit of the replicated state is reached, so new records are not replicated. */
   TABLE_FULL,
-  /** Changes that no batch can carry were lost. */
+  /** Changes were not replicated because they were too large for a log entry. */
   UNFIT_CHANGES,
-  /** The local end of a feed cannot be opened on this host. */
+  /** Replication of a farm or record kind cannot be started on this host. */
   FEED_REFUSED,
-  /** More feeds are started than a node takes. */
+  /** More farms and record kinds are started than one member supports. */
   TOO_MANY_FEEDS,
-  /** A sink could not be written; it is tried again. */
+  /** A write to Pound or the kernel failed and will be retried. */
   SINK_FAILED,
-  /** A sink was written, but not with everything. */
+  /** A write to Pound or the kernel restored only some of the records. */
   SINK_PARTIAL,
-  /** The cluster holds records that this node would not write if it took over. */
+  /** The cluster holds records that this member would not restore after a failover. */
   NOT_WRITTEN,
   /** Members' configurations of a farm differ. */
   CONFIGURATION_DIFFERS,
-  /** An operator has taken a member out of service. */
+  /** An operator has put a member into maintenance mode. */
   OUT_OF_SERVICE,
-  /** A member would refuse what is replicated if it took over. */
+  /** A member's Pound or kernel would reject the replicated records after a failover. */
   MEMBER_UNPREPARED,
-  /** This node leads without the address that traffic comes to. */
+  /** This member is the leader but does not hold the VIP. */
   VIP_ELSEWHERE,
-  /** More than one host holds an address that traffic comes to. */
+  /** More than one host holds the VIP. */
   VIP_TWICE,
-  /** This host's addresses cannot be read, or keepalived has said nothing yet. */
+  /**
+   * The VIP's location is unknown: this host's addresses cannot be read, or keepalived has not
+   * reported a state yet.
+   */
   VIP_UNKNOWN,
-  /** keepalived would not have the address on a host, whatever the track file says. */
+  /** keepalived does not take the VIP on a host, regardless of the track file's value. */
   VIP_REFUSED,
-  /** The address comes and goes. */
+  /** The VIP keeps moving to and from this host. */
   VIP_FLAPS,
   /** keepalived's notify FIFO cannot be read. */
   NOTIFY_FIFO,
-  /** This node served without a majority, and holds what the cluster does not know. */
+  /** This member served clients without a quorum and has sessions that are not replicated. */
   SERVED_ALONE,
-  /** Sessions appear in the Pound of a node that does not lead. */
+  /** Clients are creating sessions in a follower's Pound. */
   FOLLOWER_TRAFFIC,
-  /** A sink that this node keeps current while it follows is left alone for now. */
+  /** Standby sync to this follower's Pound or kernel is paused or incomplete. */
   NOT_KEPT_CURRENT,
-  /** A witness leads and finds nobody to hand leadership to. */
+  /** A witness is the leader, and no balancer is reachable to take over. */
   WITNESS_LEADS,
-  /** A node leads that cannot hear one of its Pounds. */
+  /** One of the leader's Pound proxies sends no session events. */
   DEAF_LEADS,
   /** keepalived's track file cannot be written. */
   TRACK_FILE,
-  /** What an operator cleared is still in this host's kernel. */
+  /** Records that an operator cleared could not be removed from this host's kernel. */
   CLEAR_FAILED,
-  /** The promotion passed its deadline; what is ready is served. */
+  /**
+   * A new leader did not restore all records before the promotion deadline, and serves with those
+   * it has.
+   */
   PROMOTION_LATE,
-  /** The data directory is no longer the one that this process began with. */
+  /** The data directory was removed or replaced while the daemon was running. */
   DATA_DIRECTORY_GONE,
-  /** Others than root and the daemon's user can change a file that it runs or believes. */
+  /** Untrusted local users can modify a file that the daemon executes or relies on. */
   OTHERS_CAN_CHANGE,
-  /** The log has halted in this process. */
+  /** The Raft log has stopped after a fatal error. */
   HALTED;
 
-  /** The code in lower case, words joined by hyphens. */
+  /** Returns the code in lower case with hyphens, such as {@code no-quorum}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** A warning of this code. */
+  /** Creates a warning with this code and the given text. */
   public Warning with(String text) {
     return new Warning(word(), text);
   }

@@ -5,17 +5,17 @@ import io.ssyncd.table.TableView;
 import java.util.Set;
 
 /**
- * What a sink is to write.
+ * The parameters of one write of replicated records to Pound or the kernel.
  *
  * @param table the state to write
- * @param scopes only these; all that belong to the sink's feed if empty
- * @param dryRun report what would change, and change nothing
- * @param force write although sessions may be lost on the way: into the Pound that this node
- *     ingests from
- * @param fence asked before each chunk
- * @param routine one of many by which a follower is kept current: nothing is said of it that the
- *     last one said, and what is known of the process behind the sink need not be asked anew
- * @param promotion clients wait for it: what is written may be read back afterwards
+ * @param scopes the farms, tables or maps to write; empty for all that the sink handles
+ * @param dryRun whether to only report what would change
+ * @param force whether to write to a Pound that is being ingested, although new sessions may be
+ *     lost
+ * @param fence checked before each chunk to decide whether the write may continue
+ * @param routine whether this is a repeated standby sync write, which may use cached knowledge of
+ *     the destination and does not repeat log messages
+ * @param promotion whether clients are waiting for the write, so that verification may be deferred
  */
 public record WriteOrder(
     TableView table,
@@ -29,7 +29,7 @@ public record WriteOrder(
     scopes = Set.copyOf(scopes);
   }
 
-  /** An order of an operator or, if it is routine, of a follower. */
+  /** Creates an order for an operator's write or, if {@code routine} is true, for standby sync. */
   public WriteOrder(
       TableView table,
       Set<Scope> scopes,
@@ -40,7 +40,7 @@ public record WriteOrder(
     this(table, scopes, dryRun, force, fence, routine, /* promotion= */ false);
   }
 
-  /** The order of a promotion. */
+  /** Creates the order with which a new leader restores all records locally. */
   public static WriteOrder ofPromotion(TableView table, Fence fence) {
     return new WriteOrder(
         table,
@@ -69,38 +69,44 @@ public record WriteOrder(
     return new WriteOrder(table, scopes, request.dryRun(), request.force(), fence);
   }
 
-  /** A routine write into a sink that may be serving clients at the same time. */
+  /** Creates a standby sync order for a proxy that may be serving clients during the write. */
   public static WriteOrder ofServing(TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
   }
 
-  /** Whether this is such an order, see {@link #ofServing}. */
+  /**
+   * Returns whether the destination may be serving clients during the write; see {@link
+   * #ofServing}.
+   */
   public boolean serving() {
     return routine && force;
   }
 
-  /** An order that stands for itself, as an operator's. */
+  /** Creates an order for a one-off write, such as an operator's. */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
     this(table, scopes, dryRun, force, fence, /* routine= */ false);
   }
 
-  /** Whether records of {@code scope} are to be written. */
+  /** Returns whether this write includes the records of {@code scope}. */
   public boolean wants(Scope scope) {
     return scopes.isEmpty() || scopes.contains(scope);
   }
 
-  /** Says whether a write may go on. */
+  /** A condition that aborts a running write, for example when leadership is lost. */
   @FunctionalInterface
   public interface Fence {
-    /** A fence that always holds: the write of an operator. */
+    /** A fence that never aborts the write. Used for operators' writes. */
     Fence NONE = () -> true;
 
-    /** False once what the write belongs to is over. */
+    /** Returns whether the write may continue. */
     boolean holds();
 
-    /** Why it fell, as the end of a sentence; asked once it does not hold. */
+    /**
+     * Returns why the write must stop, as a clause that can follow "because". Called after {@link
+     * #holds} returns false.
+     */
     default String why() {
       return "the operation that requested the write is no longer running";
     }

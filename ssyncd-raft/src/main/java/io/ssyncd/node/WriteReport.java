@@ -7,24 +7,24 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What a write did, and to what state.
+ * The result of an operator's write of the replicated state to Pound and the kernel.
  *
- * @param result in a word
- * @param dryRun whether nothing was changed
- * @param lastKnown whether the cluster was not asked
- * @param stateAgeMs how old the written state is at most: since this node last knew that it was up
- *     to date, or since the snapshot that it was started with if it has learnt no more; 0 after a
- *     barrier
- * @param node this node's name
+ * @param result the overall outcome
+ * @param dryRun whether this was a dry run
+ * @param lastKnown whether the local replica was written without a read barrier
+ * @param stateAgeMs the maximum age of the written state: the time since this member was last known
+ *     to be up to date, or since its startup snapshot if it has applied nothing newer; 0 after a
+ *     read barrier
+ * @param node this member's name
  * @param index the log index that the written state includes
- * @param term the term when the write began
- * @param epoch the table's epoch when the write began
- * @param durationMs from the request to the last read-back
- * @param scopes a report for each farm and table
- * @param errors what kept sinks from being written, or not from all that the cluster holds, in
- *     words; each names its feed
- * @param notes what else should be known of it, in words
- * @param errorsByKind how many of the errors concern one kind; the others concern all kinds
+ * @param term the Raft term when the write began
+ * @param epoch the leader epoch when the write began
+ * @param durationMs the time from the request to the last read-back
+ * @param scopes a report for each farm, table and map
+ * @param errors messages about failed or incomplete writes
+ * @param notes additional messages for the operator
+ * @param errorsByKind the number of errors specific to each record kind; the remaining errors
+ *     concern all kinds
  */
 public record WriteReport(
     Result result,
@@ -77,17 +77,20 @@ public record WriteReport(
         Map.of());
   }
 
-  /** How a write ended. */
+  /** The overall outcome of a write. */
   public enum Result {
-    /** Everything is in place. */
+    /** All records were written or already present. */
     OK("ok"),
     /** Some records were refused or mismatched, or one of several sinks failed. */
     PARTIAL("partial"),
-    /** Nothing was written, and asking again without a change is of no use. */
+    /** Nothing was written, and retrying the same request will not help. */
     REFUSED("refused"),
-    /** Nothing was written, for this node collects from what was to be written. */
+    /** Nothing was written, because this leader is ingesting sessions from the target Pound. */
     NOT_WHILE_INGESTING("refused"),
-    /** Nothing was written for now: no barrier, no sink in reach, or nothing known to write. */
+    /**
+     * Nothing was written because of a temporary problem: no quorum, an unreachable destination or
+     * an empty local replica.
+     */
     UNAVAILABLE("unavailable");
 
     private final String word;
@@ -96,7 +99,7 @@ public record WriteReport(
       this.word = word;
     }
 
-    /** The word in JSON. */
+    /** Returns the name used in JSON output. */
     public String word() {
       return word;
     }

@@ -6,13 +6,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An operator's wish to have the table written here.
+ * An operator's request to write the replicated state to this host's Pound or kernel.
  *
- * @param kinds which sinks
- * @param scope this farm or table alone; null for all
- * @param dryRun report only
- * @param lastKnown without asking the cluster: what this node holds
- * @param force also into the Pound that this node ingests from
+ * @param kinds the record kinds to write
+ * @param scope the only farm, table or map to write; null for all
+ * @param dryRun whether to only report what would change
+ * @param lastKnown whether to write the local replica without a read barrier
+ * @param force whether to also write to a Pound that this member is ingesting
  */
 public record WriteRequest(
     Set<Kind> kinds, @Nullable Scope scope, boolean dryRun, boolean lastKnown, boolean force) {

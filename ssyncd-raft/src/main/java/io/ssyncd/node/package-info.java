@@ -1,30 +1,30 @@
 /**
- * A member of the cluster: its public face, and the ports of sources and sinks.
+ * The public API of a cluster member, and the interfaces for reading and writing local records.
+ * Start with {@link io.ssyncd.node.SyncNode}.
  *
- * <p>{@link io.ssyncd.node.SyncNode} is what others use; they bring {@link
- * io.ssyncd.node.SessionSource} and {@link io.ssyncd.node.SessionSink}. What it is made of is in
- * the packages below this one, which are no API, but for {@code diff} and {@code history}. Each
- * uses those that are named before it alone:
+ * <p>An embedding program supplies a {@link io.ssyncd.node.SessionSource} and a {@link
+ * io.ssyncd.node.SessionSink}. The subpackages are internal, except for {@code diff} and {@code
+ * history}. Each of these subpackages depends only on those listed before it:
  *
  * <ul>
- *   <li>{@code base}: threads, the way into the log, the data directory, the fence of a leadership
- *   <li>{@code readiness}: how members are compared, and when a leader steps aside
- *   <li>{@code vip}: where the address is, by the kernel and keepalived
- *   <li>{@code members}: what members tell each other
- *   <li>{@code service}: state machines beside the table
- *   <li>{@code ingest}: what sources see, in batches
- *   <li>{@code clock}: the ages of kernel tables' entries
- *   <li>{@code feed}: sinks that are written, sources that are heard
- *   <li>{@code leader}: promotion, the lease, handing on
- *   <li>{@code admin}: what operators ask for
- *   <li>{@code status}: what operators, members and keepalived are told
- *   <li>{@code lifecycle}: all of it put together, kept going, ended
+ *   <li>{@code base}: threads, proposals, the data directory and leadership fencing
+ *   <li>{@code readiness}: ranking of members, and when a leader transfers leadership
+ *   <li>{@code vip}: VIP detection through the kernel and keepalived
+ *   <li>{@code members}: member status messages
+ *   <li>{@code service}: additional state machines
+ *   <li>{@code ingest}: batching of local changes
+ *   <li>{@code clock}: the ages of entries in kernel tables
+ *   <li>{@code feed}: the operation of sources and sinks
+ *   <li>{@code leader}: promotion, the leader's lease and leadership transfer
+ *   <li>{@code admin}: operator commands
+ *   <li>{@code status}: status for operators, other members and keepalived
+ *   <li>{@code lifecycle}: assembly, periodic tasks and shutdown
  * </ul>
  *
- * <p>All state of promotion and feeds belongs to one thread, {@code ssyncd-node-NAME}, which never
- * waits; others hand it tasks. Beside it there is one that encodes and proposes batches, one that
- * asks the operating system, and one for each sink while it is written. The log's own threads only
- * fence and hand over.
+ * <p>All promotion and feed state is confined to the thread {@code ssyncd-node-NAME}, which never
+ * blocks. One further thread encodes and proposes batches, one queries the operating system, and
+ * each sink has one while it is written. The Raft log's threads only fence writes and pass tasks to
+ * the node's thread.
  */
 @NullMarked
 package io.ssyncd.node;

@@ -10,17 +10,20 @@ import java.util.Arrays;
 import java.util.HexFormat;
 
 /**
- * An immutable run of bytes: session keys and addresses are bytes, not text (Pound passes whatever
- * a client sent). Ordered as unsigned bytes.
+ * An immutable byte string, ordered by unsigned byte value. Session keys and addresses are bytes
+ * instead of text, because Pound passes on whatever a client sent.
  */
 public final class Bytes implements Comparable<Bytes> {
-  /** No bytes at all. */
+  /** The empty byte string. */
   public static final Bytes EMPTY = new Bytes(new byte[0]);
 
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-  /** 2^64 over the golden ratio, made odd. */
+  /**
+   * The multiplicative hashing constant: 2^64 divided by the golden ratio, rounded to an odd
+   * number.
+   */
   private static final long MULTIPLIER = 0x9E37_79B9_7F4A_7C15L;
 
   private static final long SEED = new SecureRandom().nextLong();
@@ -32,17 +35,17 @@ public final class Bytes implements Comparable<Bytes> {
     this.bytes = owned;
   }
 
-  /** A copy of {@code bytes}. */
+  /** Returns a byte string with a copy of {@code bytes}. */
   public static Bytes of(byte... bytes) {
     return bytes.length == 0 ? EMPTY : new Bytes(bytes.clone());
   }
 
-  /** A copy of {@code length} bytes from {@code offset} on. */
+  /** Returns a byte string with a copy of {@code length} bytes, starting at {@code offset}. */
   public static Bytes of(byte[] bytes, int offset, int length) {
     return length == 0 ? EMPTY : new Bytes(Arrays.copyOfRange(bytes, offset, offset + length));
   }
 
-  /** Takes {@code length} bytes out of {@code from}, moving its position. */
+  /** Reads {@code length} bytes from the buffer and advances its position. */
   public static Bytes read(ByteBuffer from, int length) {
     if (length == 0) {
       return EMPTY;
@@ -52,37 +55,37 @@ public final class Bytes implements Comparable<Bytes> {
     return new Bytes(bytes);
   }
 
-  /** The UTF-8 bytes of {@code text}. */
+  /** Returns the UTF-8 encoding of {@code text}. */
   public static Bytes utf8(String text) {
     return of(text.getBytes(StandardCharsets.UTF_8));
   }
 
-  /** How many bytes there are. */
+  /** Returns the number of bytes. */
   public int length() {
     return bytes.length;
   }
 
-  /** The byte at {@code index}, signed as Java's are. */
+  /** Returns the signed byte at {@code index}. */
   public byte at(int index) {
     return bytes[index];
   }
 
-  /** A copy. */
+  /** Returns a copy of the bytes. */
   public byte[] toArray() {
     return bytes.clone();
   }
 
-  /** Appends the bytes to {@code to}, moving its position. */
+  /** Appends the bytes to the buffer and advances its position. */
   public void writeTo(ByteBuffer to) {
     to.put(bytes);
   }
 
-  /** The bytes read as ISO-8859-1: each byte one character, nothing lost. */
+  /** Decodes the bytes as ISO-8859-1, which losslessly maps each byte to one character. */
   public String latin1() {
     return new String(bytes, StandardCharsets.ISO_8859_1);
   }
 
-  /** Lower-case hexadecimal, two digits a byte. */
+  /** Returns the bytes in lower-case hexadecimal, with two digits per byte. */
   public String hex() {
     return HexFormat.of().formatHex(bytes);
   }
@@ -108,8 +111,8 @@ public final class Bytes implements Comparable<Bytes> {
   }
 
   /**
-   * {@link Arrays#hashCode(byte[])} would be the same for every eighth IPv4 address of a network,
-   * and clients could choose keys that collide. This one differs in every process.
+   * Computes a hash with a random per-process seed. {@link Arrays#hashCode(byte[])} is unsuitable,
+   * because IPv4 addresses of one network often collide and clients could choose colliding keys.
    */
   private int mixed() {
     long h = SEED + bytes.length;
@@ -131,7 +134,8 @@ public final class Bytes implements Comparable<Bytes> {
   }
 
   /**
-   * Only the length: the bytes may be a secret (a BASIC session's key is {@code user:password}).
+   * Shows only the length, because the bytes may be a secret (the key of a BASIC session is {@code
+   * user:password}).
    */
   @Override
   public String toString() {

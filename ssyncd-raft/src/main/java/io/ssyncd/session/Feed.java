@@ -1,17 +1,17 @@
 package io.ssyncd.session;
 
 /**
- * What is started and stopped as one: a farm ({@code http f1}), or all tables of a kind on this
- * host together ({@code recent *}).
+ * Identifies a unit whose replication is started and stopped as a whole: one Pound farm ({@code
+ * http f1}), or all tables or maps of one record kind ({@code recent *}).
  *
- * @param kind the kind of its records
- * @param name the farm's name; {@value #ALL_TABLES} for all of another kind
+ * @param kind the record kind
+ * @param name the farm's name, or {@value #ALL_TABLES} for any other record kind
  */
 public record Feed(Kind kind, String name) implements Comparable<Feed> {
-  /** The name of the one feed that all tables of a kind share. */
+  /** The feed name that stands for all tables or maps of a record kind. */
   public static final String ALL_TABLES = "*";
 
-  /** The kernel's tables. */
+  /** The feed that covers all xt_recent tables. */
   public static final Feed RECENT = new Feed(Kind.RECENT, ALL_TABLES);
 
   public Feed {
@@ -26,17 +26,17 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     }
   }
 
-  /** The feed of a farm. */
+  /** Returns the feed of the named Pound farm. */
   public static Feed farm(String name) {
     return new Feed(Kind.HTTP, name);
   }
 
-  /** The feed that brings records of a scope. */
+  /** Returns the feed that covers the given farm, table or map. */
   public static Feed of(Scope scope) {
     return of(scope.kind(), scope.name());
   }
 
-  /** The feed that brings a record. */
+  /** Returns the feed that covers the record with the given key. */
   public static Feed of(SessionKey key) {
     return of(key.kind(), key.scopeName());
   }
@@ -45,7 +45,7 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     return new Feed(kind, kind.isProxy() ? scopeName : ALL_TABLES);
   }
 
-  /** Whether records of {@code scope} come through this feed. */
+  /** Returns whether the given farm, table or map belongs to this feed. */
   public boolean covers(Scope scope) {
     return scope.kind() == kind && (!kind.isProxy() || scope.name().equals(name));
   }

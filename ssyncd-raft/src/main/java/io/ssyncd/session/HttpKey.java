@@ -1,27 +1,29 @@
 package io.ssyncd.session;
 
 /**
- * The identity of an HTTP session: where in its farm, and the key that Pound derived from the
- * client's request.
+ * Identifies a Pound sticky session by its farm, listener and service, and the key that Pound
+ * derived from the client's request.
  *
  * @param farm the farm's name, see {@link Scope#MAX_FARM_BYTES}
- * @param listener position of the listener in pound.cfg, an unsigned 32-bit number
- * @param service position of the service in its listener, an unsigned 32-bit number
- * @param key 1 to {@value #MAX_KEY_BYTES} arbitrary bytes; a secret where the service's sessions
- *     are of type BASIC
+ * @param listener the listener's position in pound.cfg or its label (see {@link #FIRST_LABEL}), an
+ *     unsigned 32-bit number
+ * @param service the service's position in its listener or its label, an unsigned 32-bit number
+ * @param key 1 to {@value #MAX_KEY_BYTES} arbitrary bytes; a secret if the service's session type
+ *     is BASIC
  */
 public record HttpKey(String farm, long listener, long service, Bytes key)
     implements SessionKey, Comparable<HttpKey> {
-  /** A frame counts the key in one byte. */
+  /** Pound's protocol stores the key length in one byte. */
   public static final int MAX_KEY_BYTES = 255;
 
   /**
-   * Numbers of listeners from here on are labels: the port is what is above it, and service and
-   * backend are labels too. Below it all three are positions, as Pound tells them.
+   * The lowest listener ID that is a label, which is a stable ID independent of the order in
+   * pound.cfg. A listener's label is this value plus its port, and the service and backend IDs are
+   * then labels too. Below this value, all three IDs are positions in pound.cfg.
    */
   public static final long FIRST_LABEL = 0x8000_0000L;
 
-  /** The largest id a frame can carry. */
+  /** The largest listener, service or backend ID that Pound's protocol can carry. */
   public static final long MAX_ID = 0xFFFF_FFFFL;
 
   public HttpKey {
@@ -39,7 +41,10 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
     }
   }
 
-  /** Whether its numbers are labels; else they are positions in a pound.cfg. */
+  /**
+   * Returns whether the listener and service IDs are labels (stable IDs) instead of positions in
+   * pound.cfg.
+   */
   @Override
   public boolean isLabelled() {
     return listener >= FIRST_LABEL;
@@ -66,8 +71,8 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
   }
 
   /**
-   * By farm, listener, service, key. Clients choose the keys: an order keeps hash tables fast when
-   * they choose them so that the hashes collide.
+   * Orders by farm, listener, service and key. Comparable keys keep a {@code HashMap} fast even if
+   * clients choose keys with colliding hashes.
    */
   @Override
   public int compareTo(HttpKey other) {
@@ -81,7 +86,7 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
     return order != 0 ? order : key.compareTo(other.key);
   }
 
-  /** Says where the session is, not its key: that may be a secret. */
+  /** Omits the session key, because the key may be a secret. */
   @Override
   public String toString() {
     return "http " + farm + " " + listener + "/" + service + " key of " + key.length() + " bytes";

@@ -1,17 +1,18 @@
 package io.ssyncd.session;
 
 /**
- * An HTTP session: which backend a client sticks to. Immutable.
+ * An immutable Pound sticky session, which binds a client to a backend.
  *
  * @param key the session's identity
- * @param backend position of the backend in its service, an unsigned 32-bit number
- * @param address the backend's address as Pound sent it (its IP as text, without a port), 0 to
- *     {@value #MAX_ADDRESS_BYTES} bytes
- * @param lastAccessMs wall-clock milliseconds since 1970; Pound keeps whole seconds
+ * @param backend the backend's position in its service, or its label if the key has labels; an
+ *     unsigned 32-bit number
+ * @param address the backend's IP address as Pound sent it (text, without a port), 0 to {@value
+ *     #MAX_ADDRESS_BYTES} bytes
+ * @param lastAccessMs wall-clock milliseconds since 1970; Pound stores whole seconds
  */
 public record HttpSession(HttpKey key, long backend, Bytes address, long lastAccessMs)
     implements SessionRecord {
-  /** A frame counts the address in one byte. */
+  /** Pound's protocol stores the address length in one byte. */
   public static final int MAX_ADDRESS_BYTES = 255;
 
   public HttpSession {

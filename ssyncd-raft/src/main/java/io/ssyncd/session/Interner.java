@@ -4,25 +4,27 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Keeps one copy of what a great many records share: names of farms and tables, and the addresses
- * of backends. Saves memory only; nothing else depends on what it has seen.
+ * Deduplicates values that many records share: farm names, table names and backend addresses. The
+ * only effect is to save memory.
  *
- * <p>Holds at most {@link #MAX_VALUES} names and as many addresses; one more, and it forgets all of
- * them and starts anew. Not thread-safe.
+ * <p>Holds at most {@link #MAX_VALUES} names and as many addresses. A full cache is cleared before
+ * the next value is added. Not thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Interner {
-  /** How many names, and how many addresses, are kept. */
+  /** The maximum number of cached names, and separately of cached addresses. */
   public static final int MAX_VALUES = 4096;
 
   private final Map<String, String> names = new HashMap<>();
   private final Map<Bytes, Bytes> addresses = new HashMap<>();
 
-  /** The name, as the copy that was seen first. */
+  /** Returns the shared instance that equals {@code name}. */
   public String name(String name) {
     return first(names, name);
   }
 
-  /** The address, as the copy that was seen first. */
+  /** Returns the shared instance that equals {@code address}. */
   public Bytes address(Bytes address) {
     return first(addresses, address);
   }

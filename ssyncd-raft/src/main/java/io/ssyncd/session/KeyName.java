@@ -6,12 +6,12 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /**
- * Names a session in reports and logs without telling its key, which may be a password. The same
- * key has the same name for the life of this process, and another one in the next: nobody who reads
- * a log can try keys against it.
+ * Creates pseudonyms for session keys in reports and logs, because a key may be a password. A
+ * pseudonym is a hash with a random per-process salt, so it is stable until the process exits and a
+ * reader of the log cannot test guessed keys against it.
  */
 public final class KeyName {
-  /** Among 10,000 sessions it takes luck for two to share a name. */
+  /** Four bytes make a collision among 10,000 sessions unlikely. */
   private static final int BYTES = 4;
 
   private static final byte[] SALT = new byte[16];
@@ -23,15 +23,15 @@ public final class KeyName {
   private KeyName() {}
 
   /**
-   * The name of a session. The same key in another service has another one: nobody can have a guess
-   * of his kept there, and compare names.
+   * Returns the pseudonym of a session key. The hash includes the service, so an attacker cannot
+   * submit a guessed key to another service and compare the pseudonyms.
    */
   public static String of(HttpKey key) {
     String service = key.farm() + '/' + key.listener() + '/' + key.service() + '/';
     return of(Bytes.utf8(service), key.key());
   }
 
-  /** The same of a record of any kind. */
+  /** Returns the pseudonym of a record key of any kind. */
   public static String of(SessionKey key) {
     if (key instanceof HttpKey http) {
       return of(http);
@@ -40,7 +40,7 @@ public final class KeyName {
     return of(Bytes.utf8(key.kind().word() + '/' + key.scopeName() + '/'), its);
   }
 
-  /** Eight hexadecimal digits. */
+  /** Returns the pseudonym of raw key bytes, as eight hexadecimal digits. */
   public static String of(Bytes key) {
     return of(Bytes.EMPTY, key);
   }

@@ -4,18 +4,18 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * What a session is kept in: a Pound farm or a kernel table. The code is its byte on the wire and
- * on disk. More are added: a {@code switch} over them needs a {@code default}.
+ * The record kind, which says whether a record comes from Pound, xt_recent, nftables or an
+ * embedding program. Later releases may add constants, so a {@code switch} needs a {@code default}.
  */
 public enum Kind {
-  /** HTTP sessions of a Pound farm; a scope is a farm. */
+  /** Pound sticky sessions, grouped by farm. */
   HTTP(1),
-  /** Entries of the kernel's xt_recent tables; a scope is a table. */
+  /** Entries of the kernel's xt_recent tables, grouped by table. */
   RECENT(2),
-  /** Elements of nftables maps with a timeout; a scope is a map. */
+  /** Elements of nftables maps that have a timeout, grouped by map. */
   NFT(3),
   /**
-   * Records of the program that embeds the node: to the cluster they are bytes, see {@link
+   * Records of a program that embeds this library. The cluster treats them as bytes; see {@link
    * OpaqueRecord}.
    */
   CUSTOM(127);
@@ -26,49 +26,51 @@ public enum Kind {
     this.code = code;
   }
 
-  /** The byte that stands for this kind in log entries and snapshots; never reused for another. */
+  /**
+   * Returns the byte that encodes this kind in log entries and snapshots. A code is never reused.
+   */
   public int code() {
     return code;
   }
 
   /**
-   * Whether its records live in a process that proxies traffic, feed by feed: it has its own truth
-   * while clients come to it, and may be unable to let go of a record.
+   * Returns whether the records live in a proxy process, one per farm. A proxy's own state is
+   * authoritative while it serves clients, and a proxy may be unable to delete a record.
    */
   public boolean isProxy() {
     return this == HTTP;
   }
 
   /**
-   * Whether every release reads its records. The others are read by members that say so: none is
-   * proposed before all do.
+   * Returns whether every ssyncd release can read this kind. Records of other kinds are proposed
+   * only after all members have announced support for them.
    */
   public boolean isReadByAll() {
     return this == HTTP || this == RECENT;
   }
 
   /**
-   * Whether its source adds a backward step of the clock to the times of its records, so that they
-   * never decrease.
+   * Returns whether the source of this kind compensates for backward clock steps, so that record
+   * timestamps never decrease.
    */
   public boolean hasMonotonicTimes() {
     return this == NFT;
   }
 
-  /** The lower-case word that operators see and type: such as {@code http}. */
+  /** Returns the lower-case name that operators see and type, such as {@code http}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Whether a kind has that code. */
+  /** Returns whether {@code code} is the code of a known record kind. */
   public static boolean isCode(int code) {
     return Arrays.stream(values()).anyMatch(kind -> kind.code == code);
   }
 
   /**
-   * The kind behind a code.
+   * Returns the record kind with the given code.
    *
-   * @throws IllegalArgumentException for a code that no kind has
+   * @throws IllegalArgumentException if the code is unknown
    */
   public static Kind ofCode(int code) {
     for (Kind kind : values()) {

@@ -1,11 +1,14 @@
 package io.ssyncd.session;
 
-/** One change of the table, as sources report it and batches carry it. Immutable. */
+/**
+ * One immutable change to the replicated records. Sources report mutations, and log entries carry
+ * them in batches.
+ */
 public sealed interface Mutation {
-  /** The farm or table that changes. */
+  /** Returns the farm, table or map that this mutation changes. */
   Scope scope();
 
-  /** The record is now as given, whatever was there before. */
+  /** Inserts a record, or replaces the record with the same key. */
   record Put(SessionRecord session) implements Mutation {
     @Override
     public Scope scope() {
@@ -13,7 +16,7 @@ public sealed interface Mutation {
     }
   }
 
-  /** The record is gone; nothing happens where it was not. */
+  /** Deletes a record. Has no effect if the record does not exist. */
   record Delete(SessionKey key) implements Mutation {
     @Override
     public Scope scope() {
@@ -21,6 +24,6 @@ public sealed interface Mutation {
     }
   }
 
-  /** All records of the scope are gone. */
+  /** Deletes all records of one farm, table or map. */
   record ClearScope(Scope scope) implements Mutation {}
 }

@@ -1,14 +1,14 @@
 package io.ssyncd.session;
 
 /**
- * The identity of a record that the cluster keeps as bytes: what they mean is known to the source
- * and the sink of its kind alone.
+ * Identifies a record that the cluster stores as uninterpreted bytes. Only the source and the sink
+ * of the record's kind decode them.
  *
- * @param scope where it belongs; of a kind that is {@linkplain Kind#isReadByAll not read by all}
+ * @param scope the map or table of the record; its kind must not be {@code HTTP} or {@code RECENT}
  * @param key 1 to {@value #MAX_KEY_BYTES} bytes
  */
 public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparable<OpaqueKey> {
-  /** A record counts its key in one byte. */
+  /** The record encoding stores the key length in one byte. */
   public static final int MAX_KEY_BYTES = 255;
 
   public OpaqueKey {
@@ -33,7 +33,10 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
     return scope.name();
   }
 
-  /** By scope and key; for the reason that {@link HttpKey#compareTo} gives. */
+  /**
+   * Orders by scope and key. Comparable keys keep a {@code HashMap} fast even if clients choose
+   * keys with colliding hashes.
+   */
   @Override
   public int compareTo(OpaqueKey other) {
     int order = scope.compareTo(other.scope);
@@ -45,7 +48,7 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
     return other instanceof OpaqueKey that ? compareTo(that) : kind().compareTo(other.kind());
   }
 
-  /** Says where the record is, not its key: that may be a secret. */
+  /** Omits the key bytes, because they may be a secret. */
   @Override
   public String toString() {
     return scope + " key of " + key.length() + " bytes";

@@ -1,15 +1,15 @@
 package io.ssyncd.session;
 
 /**
- * A record that the cluster keeps as bytes. Immutable.
+ * An immutable record that the cluster stores as uninterpreted bytes.
  *
  * @param key the record's identity
- * @param usedMs when it was used last: wall-clock milliseconds since 1970
- * @param value what the source and the sink of its kind make of it, 0 to {@value #MAX_VALUE_BYTES}
- *     bytes; times in it count from {@code usedMs}, or they would be wrong by another host's clock
+ * @param usedMs the time of last use, in wall-clock milliseconds since 1970
+ * @param value 0 to {@value #MAX_VALUE_BYTES} bytes that the source and the sink interpret; times
+ *     in the value must be relative to {@code usedMs}, because the hosts' clocks differ
  */
 public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements SessionRecord {
-  /** The longest value. */
+  /** The maximum length of a value, in bytes. */
   public static final int MAX_VALUE_BYTES = 16 * 1024;
 
   public OpaqueRecord {
@@ -24,7 +24,7 @@ public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements S
     return new OpaqueRecord((OpaqueKey) equal, usedMs, value);
   }
 
-  /** The same, used so many milliseconds later, but not before 1970. */
+  /** Returns this record with its last-used time shifted by {@code ms}, but not to before 1970. */
   @Override
   public OpaqueRecord later(long ms) {
     return ms == 0 ? this : new OpaqueRecord(key, Math.max(0, usedMs + ms), value);
@@ -35,7 +35,7 @@ public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements S
     return other instanceof OpaqueRecord that && value.equals(that.value);
   }
 
-  /** Says where the record is, not what is in it. */
+  /** Omits the contents of the key and the value, because they may be secrets. */
   @Override
   public String toString() {
     return key + " with " + value.length() + " bytes";

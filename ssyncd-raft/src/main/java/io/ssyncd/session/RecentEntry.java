@@ -3,18 +3,19 @@ package io.ssyncd.session;
 import java.util.Arrays;
 
 /**
- * An entry of an xt_recent table: when a client's packets were seen. Immutable; times are
- * wall-clock, never jiffies, for a jiffy means nothing on another host.
+ * An immutable xt_recent entry, which holds the arrival times of a client's packets. Times are
+ * wall-clock times, because jiffies are meaningless on another host.
  *
  * @param key the entry's identity
- * @param ttl the packet's time to live as the kernel kept it, 0 to 255
- * @param stampsMs wall-clock milliseconds since 1970, oldest first, 1 to {@value #MAX_STAMPS}; the
- *     last one is the entry's last seen
+ * @param ttl the packet's IP time to live, 0 to 255
+ * @param stampsMs 1 to {@value #MAX_STAMPS} timestamps in milliseconds since 1970, oldest first;
+ *     the last one is the entry's {@code last_seen}
  */
 public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements SessionRecord {
   /**
-   * The most stamps of one entry. {@code ip_pkt_list_tot} reaches 255 up to Linux 6.10 and 65,535
-   * later; a record has to fit into a batch, so of longer rings the newest stamps are kept.
+   * The maximum number of timestamps per entry. The kernel allows 255 up to Linux 6.10 and 65,535
+   * later ({@code ip_pkt_list_tot}). A record must fit into one log entry, so longer lists keep
+   * only their newest timestamps.
    */
   public static final int MAX_STAMPS = 4096;
 
@@ -32,23 +33,23 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
     stampsMs = stampsMs.clone();
   }
 
-  /** A copy of the stamps. */
+  /** Returns a copy of the timestamps. */
   @Override
   public long[] stampsMs() {
     return stampsMs.clone();
   }
 
-  /** How many stamps there are. */
+  /** Returns the number of timestamps. */
   public int stamps() {
     return stampsMs.length;
   }
 
-  /** The stamp at {@code index}, 0 being the oldest. */
+  /** Returns the timestamp at {@code index}, where 0 is the oldest. */
   public long stampMs(int index) {
     return stampsMs[index];
   }
 
-  /** The newest stamp. */
+  /** Returns the last timestamp in the list, which is the entry's {@code last_seen}. */
   public long lastSeenMs() {
     return stampsMs[stampsMs.length - 1];
   }
@@ -58,7 +59,7 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
     return new RecentEntry((RecentKey) equal, ttl, stampsMs);
   }
 
-  /** The latest stamp, wherever it stands. */
+  /** Returns the greatest timestamp, regardless of its position in the list. */
   @Override
   public long usedMs() {
     long latest = Long.MIN_VALUE;
@@ -68,13 +69,16 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
     return latest;
   }
 
-  /** A table of the kernel has no targets: its rules do. */
+  /**
+   * Returns true for any xt_recent entry, because the iptables rules select the backend and the
+   * entry stores none.
+   */
   @Override
   public boolean sameTarget(SessionRecord other) {
     return other instanceof RecentEntry;
   }
 
-  /** The same, seen so many milliseconds later; no stamp goes before 1970. */
+  /** Returns this entry with all timestamps shifted by {@code ms}, but not to before 1970. */
   @Override
   public RecentEntry later(long ms) {
     if (ms == 0) {

@@ -4,10 +4,10 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 
 /**
- * The identity of an xt_recent entry.
+ * Identifies an xt_recent entry by table and client address.
  *
  * @param table the table's name, see {@link Scope#MAX_TABLE_BYTES}
- * @param address the client's address in network order: 4 bytes (IPv4) or 16 (IPv6)
+ * @param address the client's address in network byte order: 4 bytes (IPv4) or 16 (IPv6)
  */
 public record RecentKey(String table, Bytes address) implements SessionKey, Comparable<RecentKey> {
   public RecentKey {
@@ -37,19 +37,22 @@ public record RecentKey(String table, Bytes address) implements SessionKey, Comp
     return other instanceof RecentKey that ? compareTo(that) : kind().compareTo(other.kind());
   }
 
-  /** By table and address; for the reason that {@link HttpKey#compareTo} gives. */
+  /**
+   * Orders by table and address. Comparable keys keep a {@code HashMap} fast even if clients choose
+   * addresses with colliding hashes.
+   */
   @Override
   public int compareTo(RecentKey other) {
     int order = table.compareTo(other.table);
     return order != 0 ? order : address.compareTo(other.address);
   }
 
-  /** Whether the address is an IPv6 one. */
+  /** Returns whether the client address is an IPv6 address. */
   public boolean isIpv6() {
     return address.length() == 16;
   }
 
-  /** The address as text, as {@link InetAddress#getHostAddress()} writes it. */
+  /** Returns the client address in the format of {@link InetAddress#getHostAddress()}. */
   public String addressText() {
     try {
       return InetAddress.getByAddress(address.toArray()).getHostAddress();

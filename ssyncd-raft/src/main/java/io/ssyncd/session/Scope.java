@@ -3,20 +3,23 @@ package io.ssyncd.session;
 import java.nio.charset.StandardCharsets;
 
 /**
- * One farm or one kernel table: the unit that is counted, compared, cleared and written.
+ * Identifies one Pound farm, xt_recent table or nftables map. Records are counted, compared,
+ * cleared and written per scope.
  *
- * @param kind which world the scope belongs to
- * @param name the farm's name (1 to 26 bytes) or the table's (1 to 199 bytes) in UTF-8, without a
- *     slash or a NUL; of other kinds 1 to 255 bytes, without a NUL
+ * @param kind the record kind
+ * @param name in UTF-8, 1 to 26 bytes for a farm or 1 to 199 bytes for an xt_recent table, without
+ *     a slash or NUL; for other kinds 1 to 255 bytes, without a NUL
  */
 public record Scope(Kind kind, String name) implements Comparable<Scope> {
-  /** Pound 2.8a.15 overruns its socket path buffer from the 27th byte on. */
+  /** A longer farm name overflows the socket path buffer of Pound 2.8a.15. */
   public static final int MAX_FARM_BYTES = 26;
 
-  /** {@code XT_RECENT_NAME_LEN} of the kernel's xt_recent.h is 200 with the closing NUL. */
+  /**
+   * {@code XT_RECENT_NAME_LEN} in the kernel's xt_recent.h is 200, including the terminating NUL.
+   */
   public static final int MAX_TABLE_BYTES = 199;
 
-  /** Whatever holds a name counts it in one byte. */
+  /** The log and snapshot formats store the length of a name in one byte. */
   public static final int MAX_NAME_BYTES = 255;
 
   public Scope {
@@ -52,12 +55,12 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
     }
   }
 
-  /** The scope of a farm. */
+  /** Returns the scope that identifies the named Pound farm. */
   public static Scope farm(String name) {
     return new Scope(Kind.HTTP, name);
   }
 
-  /** The scope of an xt_recent table. */
+  /** Returns the scope that identifies the named xt_recent table. */
   public static Scope table(String name) {
     return new Scope(Kind.RECENT, name);
   }
@@ -68,7 +71,7 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
     return byKind != 0 ? byKind : name.compareTo(other.name);
   }
 
-  /** {@code http f1}, as operators write it. */
+  /** Returns the form that operators type, such as {@code http f1}. */
   @Override
   public String toString() {
     return kind.word() + " " + name;

@@ -1,21 +1,33 @@
 package io.ssyncd.session;
 
-/** The identity of a record: its scope and what names it there. Immutable. */
+/**
+ * The immutable key of a replicated record of any kind. The key includes the farm, table or map of
+ * the record.
+ */
 public sealed interface SessionKey permits HttpKey, RecentKey, OpaqueKey {
-  /** The farm or table that the record belongs to. */
+  /** Returns the farm, table or map that the record belongs to. */
   Scope scope();
 
-  /** What the scope's kind is; makes no {@link Scope}, which costs more than all the rest. */
+  /**
+   * Returns the record kind. Much cheaper than {@code scope().kind()}, which creates and validates
+   * a {@link Scope}.
+   */
   Kind kind();
 
-  /** What the scope's name is; as {@link #kind}. */
+  /** Returns the name of the farm, table or map, without the cost of creating a {@link Scope}. */
   String scopeName();
 
-  /** Whether it says its place by labels, which the first release takes for positions. */
+  /**
+   * Returns whether the key identifies its Pound service by labels (stable IDs) instead of
+   * positions in pound.cfg. The first release would misread labels as positions.
+   */
   default boolean isLabelled() {
     return false;
   }
 
-  /** An order of all keys: by kind, scope, and what names a record there. */
+  /**
+   * Compares keys of any kind, like {@code compareTo}: by kind, then by farm, table or map, then by
+   * the rest of the key.
+   */
   int order(SessionKey other);
 }

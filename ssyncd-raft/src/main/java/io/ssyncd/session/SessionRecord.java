@@ -1,28 +1,31 @@
 package io.ssyncd.session;
 
-/** A replicated record: a key and what is known of it. Immutable. */
+/** An immutable replicated record: a Pound session, an xt_recent entry or an opaque record. */
 public sealed interface SessionRecord permits HttpSession, RecentEntry, OpaqueRecord {
-  /** The record's identity. */
+  /** Returns the record's key. */
   SessionKey key();
 
   /**
-   * The same record with another copy of its key.
+   * Returns this record with another instance of its key, so that the instance can be shared.
    *
-   * @param equal equals {@link #key}
+   * @param equal a key that equals {@link #key}
    */
   SessionRecord withKey(SessionKey equal);
 
-  /** When it was used last, by its own word: wall-clock milliseconds since 1970. */
+  /**
+   * Returns the time of last use that is stored in the record, in wall-clock milliseconds since
+   * 1970.
+   */
   long usedMs();
 
   /**
-   * The same as the clock of another host tells it, if whoever made the record stamped it by his
-   * own; a proxy's sessions stay as they are.
+   * Returns this record with its timestamps converted to another host's clock. Pound sessions are
+   * returned unchanged.
    *
-   * @param ms by how much that clock is ahead
+   * @param ms how far the other clock is ahead, in milliseconds
    */
   SessionRecord later(long ms);
 
-  /** Whether a client with this record is sent where one with the other is. */
+  /** Returns whether this record and {@code other} send a client to the same backend. */
   boolean sameTarget(SessionRecord other);
 }

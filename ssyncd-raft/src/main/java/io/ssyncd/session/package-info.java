@@ -1,7 +1,9 @@
 /**
- * Session records and their keys: what the cluster keeps. Immutable values that check themselves;
- * times are wall-clock milliseconds, and no {@code toString} shows a session's key, which may be a
- * secret.
+ * Defines the replicated records (Pound sessions, xt_recent entries and opaque records) and their
+ * keys. Start with {@link SessionRecord}.
+ *
+ * <p>The types are immutable values that validate their arguments. Times are wall-clock
+ * milliseconds. No {@code toString} method shows a session key, because the key may be a secret.
  */
 @NullMarked
 package io.ssyncd.session;

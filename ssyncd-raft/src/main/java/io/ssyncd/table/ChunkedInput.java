@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.Arrays;
 
-/** Reads what {@link ChunkedOutput} wrote. */
+/** Reads the length-prefixed chunks that {@link ChunkedOutput} wrote, as one stream. */
 final class ChunkedInput extends InputStream {
   private final SnapshotInput from;
   private final String what;
@@ -13,7 +13,7 @@ final class ChunkedInput extends InputStream {
   private boolean ended;
 
   /**
-   * @param what it is, for the message if it is cut
+   * @param what describes the data in the error message if the stream is truncated
    */
   ChunkedInput(SnapshotInput from, String what) {
     this.from = from;
@@ -36,7 +36,10 @@ final class ChunkedInput extends InputStream {
     return length;
   }
 
-  /** Reads the next chunk where one is over; the last is empty. */
+  /**
+   * Reads the next chunk if the current chunk is exhausted, and returns whether the stream has
+   * ended. An empty chunk marks the end.
+   */
   private boolean isOver() throws IOException {
     if (at == chunk.length && !ended) {
       int length = from.u16("length of " + what);

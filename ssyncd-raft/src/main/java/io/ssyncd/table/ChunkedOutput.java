@@ -4,7 +4,10 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** A stream of unknown length within another: chunks behind a u16 that counts them, then a 0. */
+/**
+ * Embeds a stream of unknown length in another stream. Each chunk has a 16-bit length prefix, and a
+ * zero length marks the end.
+ */
 final class ChunkedOutput extends OutputStream {
   private final DataOutputStream to;
   private final byte[] chunk = new byte[32 * 1024];
@@ -23,7 +26,10 @@ final class ChunkedOutput extends OutputStream {
     chunk[length++] = (byte) octet;
   }
 
-  /** Ends the stream, not the one that it is in; once, for whoever wraps it may close it too. */
+  /**
+   * Writes the end marker, but does not close the underlying stream. Idempotent, because a wrapping
+   * stream may also call this method.
+   */
   @Override
   public void close() throws IOException {
     if (closed) {

@@ -11,12 +11,12 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time of a clear or purge of one scope, or of a clear of a whole kind. It contains nothing
- * about any key.
+ * Records when an operator cleared or purged one farm, table or map, or cleared a whole record
+ * kind. A watermark contains no record keys.
  *
  * <p>A watermark is replicated as the request ID of a command. Every release keeps recent request
- * IDs in its snapshots and in its digest, so members that predate watermarks store them and pass
- * them on. The ID is a UUID of version 8; all other request IDs are of version 4.
+ * IDs in its snapshots and digest, so members that predate watermarks still store and forward them.
+ * The ID is a version 8 UUID; all other request IDs are version 4.
  *
  * <pre>
  * atMs u48 | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32
@@ -28,8 +28,8 @@ public record DropWatermark(Target target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * The operation of a command that only carries a watermark. It clears a farm that does not exist,
-   * so it changes no record in any release.
+   * The operation for a command whose only purpose is to replicate a watermark in its request ID.
+   * The operation clears a nonexistent farm, so it changes no record in any release.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);
@@ -39,12 +39,16 @@ public record DropWatermark(Target target, long atMs) {
   private static final long U32 = 0xFFFF_FFFFL;
 
   /**
-   * What a watermark applies to.
+   * Identifies the records that were cleared or purged.
    *
-   * @param scopeHash an odd hash of the scope's name, or 0 for all scopes of the kind
+   * @param scopeHash an odd hash of the name of the farm, table or map, or 0 for all records of the
+   *     kind
    */
   public record Target(int kindCode, int scopeHash) {
-    /** One scope, or all scopes of the kind if {@code scope} is null. */
+    /**
+     * Returns the target for one farm, table or map, or for the whole record kind if {@code scope}
+     * is null.
+     */
     public static Target of(Kind kind, @Nullable Scope scope) {
       if (scope == null) {
         return new Target(kind.code(), 0);
@@ -55,12 +59,12 @@ public record DropWatermark(Target target, long atMs) {
     }
   }
 
-  /** Limits the time to what a request ID can hold. */
+  /** Clamps the time to the 48 bits that a request ID can hold. */
   public DropWatermark {
     atMs = Math.max(0, Math.min(atMs, MAX_MS));
   }
 
-  /** A new request ID that carries this watermark. */
+  /** Returns a new request ID that encodes this watermark. */
   public UUID newRequestId() {
     long random = ThreadLocalRandom.current().nextInt(1 << 30);
     return new UUID(
@@ -68,7 +72,7 @@ public record DropWatermark(Target target, long atMs) {
         Long.MIN_VALUE | (random << 32) | (target.scopeHash() & U32));
   }
 
-  /** The watermark that a request ID carries, if any. */
+  /** Decodes the watermark in a request ID. Returns empty for an ordinary request ID. */
   static Optional<DropWatermark> of(UUID request) {
     if (request.version() != VERSION) {
       return Optional.empty();

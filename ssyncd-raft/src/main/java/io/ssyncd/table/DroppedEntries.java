@@ -9,13 +9,18 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * When entries of kernel tables were deleted, the newest of them: a member's kernel may still hold
- * their rows. Of sessions of farms, which come and go by the million, only what operators dropped:
- * a Pound cannot delete, and still has them. Read off the log, so a restart finds again what the
- * log still has; no part of what is replicated. Thread-safe.
+ * Remembers when records were recently deleted, because a member's kernel or Pound may still hold
+ * stale copies. For Pound sessions, which are too numerous, only purges and clears by an operator
+ * are remembered.
+ *
+ * <p>The history is derived from the log and is not part of the replicated state. A restart
+ * recovers only the deletions that are still in the log. Thread-safe.
  */
 final class DroppedEntries {
-  /** How many are remembered; rows of those before stay where they are. */
+  /**
+   * The maximum number of remembered deletions. Stale local copies of records that were deleted
+   * earlier are no longer recognised.
+   */
   static final int MOST = 65_536;
 
   private static final long NEVER = Long.MIN_VALUE;
@@ -23,10 +28,12 @@ final class DroppedEntries {
 
   private final Map<SessionKey, Long> atMs = new LinkedHashMap<>();
 
-  /** When an operator cleared a farm; that of no name is all farms. */
+  /** The time at which an operator last cleared each farm. The empty name stands for all farms. */
   private final Map<String, Long> farms = new LinkedHashMap<>();
 
-  /** An entry of the log took effect that was proposed then. */
+  /**
+   * Records the deletions in an applied log entry, using the time at which the entry was proposed.
+   */
   void applied(Entry entry, long proposedMs) {
     if (entry instanceof Entry.Batch batch) {
       note(batch.mutations(), DeletedBy.SOURCE, proposedMs);
@@ -56,7 +63,7 @@ final class DroppedEntries {
     }
   }
 
-  /** When the entry was deleted last, whatever has come of it since. */
+  /** Returns when the record was last deleted, even if the record has been re-created since. */
   synchronized OptionalLong atMs(SessionKey key) {
     long at = atMs.getOrDefault(key, NEVER);
     if (key.kind().isProxy()) {

@@ -6,9 +6,9 @@ import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 
-/** Those who wait for an entry to be applied. Thread-safe. */
+/** Holds futures that complete when the log has been applied up to a given index. Thread-safe. */
 final class IndexWaiters {
-  /** How many may wait; further ones are refused. */
+  /** The maximum number of pending futures. Further requests are rejected. */
   static final int MAX_WAITERS = 10_000;
 
   private final PriorityQueue<Waiter> waiting = new PriorityQueue<>();
@@ -38,7 +38,7 @@ final class IndexWaiters {
     return future;
   }
 
-  /** Lets go those who waited for this entry or an earlier one, on this thread. */
+  /** Completes, on the calling thread, all futures that wait for {@code index} or a lower index. */
   void reached(long index) {
     for (Waiter waiter : take(index)) {
       waiter.future().complete(index);

@@ -6,12 +6,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What a {@link TableMark} found, farm by farm and table by table: where members' digests differ,
- * this says in which scope. Each member computes it for itself and keeps that of its newest mark;
- * it is in no snapshot.
+ * The record count and digest of each farm, table and map at a digest checkpoint ({@link
+ * TableMark}). Used to locate a difference between members. Each member computes these values
+ * itself and keeps them only for the newest checkpoint. Snapshots do not include them.
  *
- * @param index the mark's place in the log
- * @param scopes scopes that held records then
+ * @param index the log index of the checkpoint
+ * @param scopes the farms, tables and maps that held records at that index
  */
 public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {
   public MarkedScopes {
@@ -19,10 +19,10 @@ public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {
   }
 
   /**
-   * One scope.
+   * The summary of one farm, table or map.
    *
-   * @param records how many it held
-   * @param digest of these, 16 hexadecimal digits, see {@link TableDigest}
+   * @param records the number of records
+   * @param digest the digest of the records as 16 hexadecimal digits, see {@link TableDigest}
    */
   public record Marked(long records, String digest) {}
 }

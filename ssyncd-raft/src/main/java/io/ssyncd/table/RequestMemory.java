@@ -12,27 +12,31 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The newest {@link #MAX_REQUESTS} requests that took effect, so that none does twice. Part of what
- * is replicated: every member must forget the same ones. Not thread-safe.
+ * Remembers the last {@link #MAX_REQUESTS} applied requests, so that a retried request is not
+ * applied twice (Raft paper, section 8). Part of the replicated state, so all members must evict
+ * the same requests. Not thread-safe.
  */
 final class RequestMemory {
-  /** How many are remembered; the one whose entry is oldest goes first. */
+  /**
+   * The maximum number of remembered requests. The request with the lowest log index is evicted
+   * first.
+   */
   static final int MAX_REQUESTS = 4096;
 
   private static final int ENCODED_BYTES = 16 + 8 + 1;
 
   private final LinkedHashMap<UUID, Remembered> requests = new LinkedHashMap<>();
 
-  /** The latest time of each target among the watermarks that the remembered requests carry. */
+  /** The latest clear or purge time for each target, derived from the remembered request IDs. */
   private final Map<DropWatermark.Target, Long> watermarks = new HashMap<>();
 
   private long sum;
 
   /**
-   * What became of a request.
+   * The result of an applied request.
    *
-   * @param index of the entry that brought it first
-   * @param outcome what that entry's was
+   * @param index the index of the first log entry with this request
+   * @param outcome the outcome of that entry
    */
   record Remembered(long index, Outcome outcome) {}
 
@@ -52,7 +56,8 @@ final class RequestMemory {
       sum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.of(oldest.getKey()).isPresent()) {
-        // A member that reads a snapshot must arrive at the same watermarks.
+        // Recompute from the remaining requests, because a member that loads a snapshot must get
+        // the same watermarks.
         watermarks.clear();
         requests.keySet().forEach(id -> DropWatermark.of(id).ifPresent(this::raise));
       }
@@ -74,12 +79,15 @@ final class RequestMemory {
     return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }
 
-  /** The sum of the requests' hashes; the index in each accounts for their order. */
+  /**
+   * Returns the sum of the requests' hashes. Each hash includes the log index, so the sum also
+   * reflects the order.
+   */
   long sum() {
     return sum;
   }
 
-  /** A view, the oldest first. */
+  /** Returns an unmodifiable view of the remembered requests, oldest first. */
   Map<UUID, Remembered> all() {
     return Collections.unmodifiableMap(requests);
   }

@@ -3,10 +3,10 @@ package io.ssyncd.table;
 import java.util.UUID;
 
 /**
- * A restore that has not put its records into the table yet.
+ * The progress of a backup restore whose records have not yet replaced the replicated state.
  *
- * @param request names it
- * @param savedAtMs when the table that it brings was saved, milliseconds since 1970
- * @param records how many of these have come so far
+ * @param request the request ID of the restore
+ * @param savedAtMs when the backup was saved, in milliseconds since 1970
+ * @param records the number of records received so far
  */
 public record RestoreUnderWay(UUID request, long savedAtMs, long records) {}

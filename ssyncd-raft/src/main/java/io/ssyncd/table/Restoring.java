@@ -8,8 +8,8 @@ import java.nio.ByteBuffer;
 import java.util.UUID;
 
 /**
- * The records that a restore has brought so far, beside the table that they are to replace. Part of
- * what is replicated. Not thread-safe.
+ * Stages the records of a backup restore until all parts have arrived and can replace the live
+ * records. Part of the replicated state. Not thread-safe.
  */
 final class Restoring {
   private final UUID request;
@@ -53,8 +53,8 @@ final class Restoring {
   }
 
   /**
-   * The new table: the saved records, but for those that live after the save. A session that was
-   * used since then is one of a client that is there now.
+   * Returns the restored records, merged with the live records that were used after the backup was
+   * saved. Those live records win because they belong to active clients.
    */
   Scopes replacing(Scopes live) {
     live.records().forEach(records -> records.forEach(this::keepIfNewer));

@@ -6,31 +6,32 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * A table saved to a file, for {@link SavedTableWriter} and {@link SavedTableReader}. Big-endian;
- * names are UTF-8 behind a byte that counts them; a checksum is the CRC-32C of all bytes of the
- * file before it, u32:
+ * The header of a backup file of the replicated records; see {@link SavedTableWriter} and {@link
+ * SavedTableReader}. Integers are big-endian. Names are UTF-8 with a one-byte length prefix. A
+ * checksum is the CRC-32C (u32) of all preceding bytes of the file.
  *
- * <pre>
- * header: magic "SSYNCDF1" | version u16 = 1 or 2 | cluster name | member name | index i64
- *         | epoch i64 | savedAtMs i64 | http records i64 | recent records i64
- *         | from version 2 on: n u8, each: kind u8 | records i64      the other kinds
- *         | digest u64 | checksum
- * block:  1 u8 | kind u8 | name | n u16, n at least 1, each: length u16 | record | checksum
- * end:    0 u8 | checksum
- * </pre>
+ * <ul>
+ *   <li>Header: {@code magic "SSYNCDF1" | version u16 = 1 or 2 | cluster name | member name | index
+ *       i64 | epoch i64 | savedAtMs i64 | http records i64 | recent records i64 | other kinds |
+ *       digest u64 | checksum}
+ *   <li>Other kinds, from version 2: {@code n u8, each: kind u8 | records i64}
+ *   <li>Block: {@code 1 u8 | kind u8 | name | n u16, at least 1, each: length u16 | record}, then a
+ *       checksum
+ *   <li>End: {@code 0 u8 | checksum}
+ * </ul>
  *
- * <p>A block has at most {@link #BLOCK_BYTES} and one record more, so that damage is found near
- * where it is.
+ * <p>A block exceeds {@link #BLOCK_BYTES} by at most one record, so that corruption is detected
+ * close to its position.
  *
- * @param cluster the name of the cluster that it was saved from
- * @param member who saved it
- * @param index of the last entry in it
- * @param epoch of the newest OPEN in it
- * @param savedAtMs when, milliseconds since 1970
- * @param httpSessions how many it holds
- * @param recentEntries how many it holds
- * @param digest of its records
- * @param others how many it holds of other kinds; version 1 has none
+ * @param cluster the name of the cluster that was backed up
+ * @param member the member that saved the file
+ * @param index the last log index included
+ * @param epoch the index of the last applied OPEN entry
+ * @param savedAtMs when the file was saved, in milliseconds since 1970
+ * @param httpSessions the number of Pound sessions
+ * @param recentEntries the number of xt_recent entries
+ * @param digest the digest of the records
+ * @param others the record counts of other kinds; empty in version 1
  */
 public record SavedTable(
     String cluster,
@@ -43,7 +44,7 @@ public record SavedTable(
     String digest,
     SortedMap<Kind, Long> others) {
 
-  /** "SSYNCDF1". */
+  /** The ASCII text "SSYNCDF1", with which every backup file starts. */
   static final long MAGIC = 0x5353_594E_4344_4631L;
 
   static final int VERSION = 1;
@@ -56,7 +57,7 @@ public record SavedTable(
     others = Collections.unmodifiableSortedMap(new TreeMap<>(others));
   }
 
-  /** Without records of other kinds. */
+  /** Creates a header for a backup with only Pound sessions and xt_recent entries. */
   public SavedTable(
       String cluster,
       String member,
@@ -78,12 +79,12 @@ public record SavedTable(
         Collections.emptySortedMap());
   }
 
-  /** All records. */
+  /** Returns the total number of records of all kinds. */
   public long records() {
     return httpSessions + recentEntries + others.values().stream().mapToLong(Long::longValue).sum();
   }
 
-  /** How many records of a kind it holds. */
+  /** Returns the number of records of the given kind in the backup. */
   public long count(Kind kind) {
     if (!kind.isReadByAll()) {
       return others.getOrDefault(kind, 0L);

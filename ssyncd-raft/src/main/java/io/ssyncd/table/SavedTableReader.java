@@ -16,9 +16,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Reads a {@link SavedTable}, a block at a time; memory is taken only for records that have been
- * read. Records come out before the end of the file is seen: they count when {@link #next} has said
- * that there are no more. Not thread-safe.
+ * Reads a backup file ({@link SavedTable}) block by block, allocating memory only for records that
+ * were actually read. The file is fully verified only at its end, so callers must not rely on the
+ * records until {@link #next} has returned an empty list. Not thread-safe.
  */
 public final class SavedTableReader {
   private final SnapshotInput from;
@@ -29,9 +29,10 @@ public final class SavedTableReader {
   private boolean ended;
 
   /**
-   * Reads the header.
+   * Reads the file header.
    *
-   * @throws UnusableSnapshotException if it is none, damaged, or of a newer release
+   * @throws UnusableSnapshotException if the file is not a backup, is corrupt, or comes from a
+   *     newer release
    */
   public SavedTableReader(InputStream source) throws IOException {
     from = new SnapshotInput(source);
@@ -74,15 +75,16 @@ public final class SavedTableReader {
     }
   }
 
-  /** What the file begins with. */
+  /** Returns the file header. */
   public SavedTable header() {
     return header;
   }
 
   /**
-   * The records of the next block; empty at the end, when all were as the header says.
+   * Returns the records of the next block. Returns an empty list at the end of the file, after
+   * verifying the counts and the digest against the header.
    *
-   * @throws UnusableSnapshotException if the file is damaged or cut
+   * @throws UnusableSnapshotException if the file is corrupt or truncated
    */
   public List<SessionRecord> next() throws IOException {
     if (ended) {
@@ -104,7 +106,7 @@ public final class SavedTableReader {
       from.checksum();
       return records;
     } catch (IllegalArgumentException e) {
-      // Names and kinds are checked by those who make them.
+      // The Scope constructor and Kind.ofCode throw this exception for an invalid name or kind.
       throw from.unusable(
           "the block that starts at byte " + began + " is invalid: " + e.getMessage(), e);
     }
@@ -157,7 +159,7 @@ public final class SavedTableReader {
     ended = true;
   }
 
-  /** How many bytes have been read. */
+  /** Returns the number of bytes read so far. */
   public long offset() {
     return from.offset();
   }

@@ -19,7 +19,9 @@ import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
-/** Writes a {@link SavedTable} and its records, a block at a time. */
+/**
+ * Writes a backup file of the replicated records, in the format that {@link SavedTable} describes.
+ */
 public final class SavedTableWriter {
   private final CheckedOutputStream checked;
   private final DataOutputStream to;
@@ -32,12 +34,12 @@ public final class SavedTableWriter {
   }
 
   /**
-   * Writes all, and flushes; does not close.
+   * Writes the complete backup and flushes the stream, but does not close it.
    *
    * @param cluster the cluster's name
-   * @param member this member's
-   * @param savedAtMs now
-   * @return what the file begins with
+   * @param member the local member's name
+   * @param savedAtMs the current time, in milliseconds since 1970
+   * @return the header that was written
    */
   public static SavedTable write(
       String cluster, String member, long savedAtMs, TableCopy table, OutputStream target)
@@ -64,7 +66,7 @@ public final class SavedTableWriter {
     return saved;
   }
 
-  /** Of the kinds that every release reads: one is a proxy's. */
+  /** Counts the Pound sessions if {@code proxy} is true, and otherwise the xt_recent entries. */
   private static long count(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && selected.test(kind))

@@ -10,14 +10,16 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The records of a scope in buckets, by a hash of their keys, each with the sum of its records'
- * hashes: two members that hold nearly the same find out by little talk where they differ. Members
- * of different releases compare buckets: a change of the hash needs a new version of the question.
+ * Partitions the records of one farm, table or map into hash buckets, each with a digest. Two
+ * members compare the bucket digests to locate differences with little network traffic. Different
+ * releases compare buckets, so a change to the hash requires a new version of the request.
  *
- * <p>Immutable; to make one for a million records takes about 0.1 s.
+ * <p>Immutable. Construction takes about 0.1 s per million records.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ScopeBuckets {
-  /** The most buckets: their digests are to fit into one answer. */
+  /** The maximum number of buckets, chosen so that all bucket digests fit into one response. */
   public static final int MAX_BUCKETS = 1 << 14;
 
   private static final int RECORDS_PER_BUCKET = 32;
@@ -26,10 +28,12 @@ public final class ScopeBuckets {
 
   private final ScopeRecords records;
 
-  /** Places of records, bucket by bucket. */
+  /** Indexes into the record list, grouped by bucket. */
   private final int[] places;
 
-  /** Where the places of each bucket begin, and where the last one's end. */
+  /**
+   * The offset of each bucket in {@link #places}, followed by the end offset of the last bucket.
+   */
   private final int[] starts;
 
   private final long[] digests;
@@ -53,28 +57,31 @@ public final class ScopeBuckets {
     for (int i = 1; i <= count; i++) {
       starts[i] += starts[i - 1];
     }
-    // From the last one on, so that each start comes to stand where its bucket begins.
+    // Counting sort: filling backwards moves each bucket's offset from its end to its start.
     for (int i = buckets.length - 1; i >= 0; i--) {
       places[--starts[buckets[i]]] = i;
     }
   }
 
-  /** How many buckets are good for so many records: a power of two. */
+  /** Returns a suitable bucket count, a power of two, for the given number of records. */
   public static int countFor(long records) {
     long wanted = Math.max(1, records / RECORDS_PER_BUCKET);
     return (int) Math.min(MAX_BUCKETS, Long.highestOneBit(wanted));
   }
 
-  /** Whether there can be so many buckets: a power of two up to {@link #MAX_BUCKETS}. */
+  /**
+   * Returns whether {@code count} is a valid bucket count: a power of two up to {@link
+   * #MAX_BUCKETS}.
+   */
   public static boolean isCount(int count) {
     return count >= 1 && count <= MAX_BUCKETS && Integer.bitCount(count) == 1;
   }
 
   /**
-   * Sorts records into buckets.
+   * Partitions records into buckets.
    *
-   * @param records all of that scope, none twice
-   * @param count how many buckets, see {@link #isCount}
+   * @param records the records of {@code scope}, without duplicate keys
+   * @param count the number of buckets, see {@link #isCount}
    */
   public static ScopeBuckets of(Scope scope, List<SessionRecord> records, int count) {
     if (!isCount(count)) {
@@ -92,17 +99,17 @@ public final class ScopeBuckets {
     return table.records();
   }
 
-  /** How many buckets there are. */
+  /** Returns the number of buckets. */
   public int count() {
     return digests.length;
   }
 
-  /** The sum of the hashes of a bucket's records. */
+  /** Returns the sum of the hashes of the bucket's records. */
   public long digest(int bucket) {
     return digests[bucket];
   }
 
-  /** A bucket's records, in the order of their keys. */
+  /** Returns the bucket's records, sorted by key. */
   public List<SessionRecord> records(int bucket) {
     return Arrays.stream(places, starts[bucket], starts[bucket + 1])
         .mapToObj(records::get)

@@ -14,8 +14,8 @@ import java.util.NoSuchElementException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of a scope at one moment: made of their bytes each time that they are asked for.
- * Immutable.
+ * An immutable point-in-time list of the records of one farm, table or map. Every access decodes
+ * the record from its bytes.
  */
 final class ScopeRecords extends AbstractList<SessionRecord> {
   private final Scope scope;
@@ -23,9 +23,7 @@ final class ScopeRecords extends AbstractList<SessionRecord> {
   private final PackedView records;
 
   /**
-   * The records of a scope.
-   *
-   * @param sum of their hashes
+   * @param sum the sum of the records' hashes
    */
   ScopeRecords(Scope scope, long sum, PackedView records) {
     this.scope = scope;
@@ -33,7 +31,11 @@ final class ScopeRecords extends AbstractList<SessionRecord> {
     this.records = records;
   }
 
-  /** The record that a table holds as those bytes. */
+  /**
+   * Decodes a stored record.
+   *
+   * @throws IllegalStateException if the bytes are corrupt
+   */
   static SessionRecord decode(
       Scope scope, byte[] from, int at, int length, @Nullable Interner interner) {
     try {
@@ -55,12 +57,15 @@ final class ScopeRecords extends AbstractList<SessionRecord> {
     return sum;
   }
 
-  /** Their bytes. */
+  /** Returns a cursor over the encoded records. */
   PackedView.Cursor bytes() {
     return records.cursor();
   }
 
-  /** See {@link TableView#groups}: by what stands before the name in a key. */
+  /**
+   * Groups the records by the fixed-length prefix of their keys, which for Pound is the listener
+   * and service. Maps one record of each group to the group's size.
+   */
   Map<SessionRecord, Integer> groups() {
     int length = RecordCodec.countedAt(scope.kind());
     Map<Long, Group> found = new HashMap<>();
@@ -105,7 +110,7 @@ final class ScopeRecords extends AbstractList<SessionRecord> {
     return decode(scope, at.bytes(), at.at(), at.length(), interner);
   }
 
-  /** Addresses of backends are shared among what it returns. */
+  /** Returns an iterator whose records share equal backend addresses, to save memory. */
   @Override
   public Iterator<SessionRecord> iterator() {
     PackedView.Cursor cursor = records.cursor();

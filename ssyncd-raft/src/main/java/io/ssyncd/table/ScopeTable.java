@@ -9,8 +9,8 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of one farm or table in their form in {@link RecordCodec}, and their digest. Not
- * thread-safe.
+ * Stores the records of one farm, table or map, encoded by {@link RecordCodec}, and maintains their
+ * digest. Not thread-safe.
  */
 final class ScopeTable {
   private final Scope scope;
@@ -20,9 +20,9 @@ final class ScopeTable {
   private long sum;
 
   /**
-   * An empty one.
+   * Creates an empty store.
    *
-   * @param buffer takes a record; the writing thread's
+   * @param buffer scratch space for encoding one record, owned by the writing thread
    */
   ScopeTable(Scope scope, ByteBuffer buffer) {
     this.scope = scope;
@@ -37,7 +37,7 @@ final class ScopeTable {
     put(buffer.array(), buffer.position());
   }
 
-  /** The first {@code length} bytes are the record. */
+  /** Stores the encoded record in the first {@code length} bytes of the array. */
   void put(byte[] record, int length) {
     if (records.put(record, length, this::gone)) {
       sum += TableDigest.hash(seed, record, 0, length);
@@ -66,12 +66,11 @@ final class ScopeTable {
     return records.size();
   }
 
-  /** The sum of the records' hashes. */
   long sum() {
     return sum;
   }
 
-  /** The records as they are, whatever happens to the table. */
+  /** Returns a point-in-time view of the records, which later changes do not affect. */
   ScopeRecords records() {
     return new ScopeRecords(scope, sum, records.view());
   }

@@ -18,13 +18,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All records, by farm and table; a scope without records is not there. Scopes are found by kind
- * and name, for making a {@link Scope} of every key costs more than all else. Not thread-safe.
+ * Stores all records, grouped by farm, table or map. Empty groups are removed. Lookups use the kind
+ * and the name, because creating a {@link Scope} for every key would dominate the cost. Not
+ * thread-safe.
  */
 final class Scopes {
   private final Map<Kind, Map<String, ScopeTable>> byKind = new EnumMap<>(Kind.class);
 
-  /** Takes a record that is written. */
   private final ByteBuffer buffer = ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES);
 
   Scopes() {
@@ -70,7 +70,10 @@ final class Scopes {
     byName(kind).clear();
   }
 
-  /** A new, empty table: for whoever is about to fill it. */
+  /**
+   * Creates and registers an empty store for a farm, table or map. The caller must add at least one
+   * record.
+   */
   ScopeTable open(Scope scope) {
     ScopeTable table = new ScopeTable(scope, buffer);
     byName(scope.kind()).put(scope.name(), table);
@@ -100,12 +103,12 @@ final class Scopes {
     return byName(kind).values().stream().mapToInt(ScopeTable::size).sum();
   }
 
-  /** The sum of all records' hashes. */
+  /** Returns the sum of the hashes of all records. */
   long sum() {
     return all().mapToLong(ScopeTable::sum).sum();
   }
 
-  /** Counts and digests of all scopes. */
+  /** Returns the record count and digest of each farm, table and map. */
   SortedMap<Scope, MarkedScopes.Marked> marked() {
     SortedMap<Scope, MarkedScopes.Marked> marked = new TreeMap<>();
     all()
@@ -117,17 +120,16 @@ final class Scopes {
     return marked;
   }
 
-  /** All records as they are, by scope. */
+  /** Returns a point-in-time view of the records of each farm, table and map. */
   List<ScopeRecords> records() {
     return all().map(ScopeTable::records).toList();
   }
 
-  /** The tables of all kinds. */
   Stream<ScopeTable> all() {
     return byKind.values().stream().flatMap(tables -> tables.values().stream());
   }
 
-  @SuppressWarnings("NullAway") // the constructor has made one for every kind
+  @SuppressWarnings("NullAway") // The constructor creates a map for every kind.
   private Map<String, ScopeTable> byName(Kind kind) {
     return byKind.get(kind);
   }

@@ -37,27 +37,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replicated table: what every member makes of the log.
+ * The Raft state machine that holds all replicated records. It applies log entries by these rules:
  *
  * <ul>
- *   <li>An OPEN makes its index the epoch and its member the ingester; the sequence starts anew. A
- *       second OPEN of the same request changes nothing ({@link Outcome#DUPLICATE}): the epoch
- *       stays the index of the first, see {@link #appliedAt}.
- *   <li>A batch is applied if ingester and epoch are the current ones and its sequence is the next.
- *   <li>A command is applied once per request id; the last {@value RequestMemory#MAX_REQUESTS} ids
- *       of OPENs and commands are remembered.
- *   <li>Parts of a restore gather beside the table; its END puts them in the place of all records
- *       but those that changed after the save, and ends the epoch.
- *   <li>A step of a purge deletes its records, whoever leads, as often as it was proposed.
- *   <li>A mark notes the digest; the last {@value TableState#MAX_MARKS} are kept.
- *   <li>Bytes that are no entry are counted, logged and skipped; an entry of a newer release is
+ *   <li>An OPEN entry starts a new epoch, whose number is the entry's index. The entry's member
+ *       becomes the ingester (the only member whose batches are accepted), and the batch sequence
+ *       restarts. A repeated OPEN with the same request ID is a {@link Outcome#DUPLICATE}; see
+ *       {@link #appliedAt}.
+ *   <li>A batch is applied only if its ingester and epoch are current and its sequence number is
+ *       the next one.
+ *   <li>A command is applied once per request ID (Raft paper, section 8). The last {@value
+ *       RequestMemory#MAX_REQUESTS} IDs of OPEN entries and commands are remembered.
+ *   <li>The parts of a restore are staged. The END step replaces all records, except those used
+ *       after the backup was saved, and ends the epoch.
+ *   <li>A purge step deletes its records in any epoch and is not deduplicated.
+ *   <li>A mark entry saves the current digest as a checkpoint. The last {@value
+ *       TableState#MAX_MARKS} checkpoints are kept.
+ *   <li>A malformed entry is counted, logged and skipped. An entry from a newer release throws
  *       {@link io.ssyncd.log.UnsupportedEntryException}, which halts the member.
  * </ul>
  *
- * <p>No bound of size is enforced here, for members must not differ: who proposes sees to that.
+ * <p>The proposer enforces size limits, because applying an entry must give the same result on all
+ * members.
  *
- * <p>The methods of {@link StateMachine} are called by one thread; all others may be called by any.
- * Readers share a lock that an entry takes alone while it is applied; none copies records.
+ * <p>One thread calls the {@link StateMachine} methods, and any thread may call the others.
+ * Applying an entry takes a write lock. Readers take the read lock and do not copy records.
  */
 public final class SessionTable implements TableView, StateMachine {
   private static final Logger log = LoggerFactory.getLogger(SessionTable.class);
@@ -70,29 +74,32 @@ public final class SessionTable implements TableView, StateMachine {
 
   private final DroppedEntries dropped = new DroppedEntries();
 
-  /** Of the applying thread alone. */
+  /** Used only by the thread that applies log entries. */
   private final Interner interner = new Interner();
 
-  /** Guarded by the lock; the applying thread, which alone writes, may read without. */
+  /**
+   * Guarded by {@link #lock}. The thread that applies log entries is the only writer, so that
+   * thread may read without the lock.
+   */
   private TableState state;
 
-  /** A table alone. */
+  /** Creates an empty state without additional state machines. */
   public SessionTable() {
     this(Map.of());
   }
 
   /**
-   * A table with state machines beside it, which the same log drives: each applies the {@link
-   * Entry.Service} entries of its code, and is part of the snapshots and of the digest.
+   * Creates an empty state with additional state machines that share the log. Each one applies the
+   * {@link Entry.Service} entries with its code, and is included in snapshots and in the digest.
    *
-   * @param services by their codes; each called by the thread that applies entries, and at once
-   *     done, for readers of the table wait meanwhile
+   * @param services the state machines by code; they run on the applying thread under the write
+   *     lock, so they must return quickly
    */
   public SessionTable(Map<Integer, ? extends StateMachine> services) {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
   }
 
-  /** An entry of which nobody says when it was proposed counts as one of now. */
+  /** Applies an entry that has no proposal timestamp, using the current time instead. */
   @Override
   public Outcome apply(long index, byte[] bytes) {
     return apply(index, System.currentTimeMillis(), bytes);
@@ -146,7 +153,9 @@ public final class SessionTable implements TableView, StateMachine {
     takeSnapshot().writeTo(to);
   }
 
-  /** Takes about as long for a table of any size: its records are not copied. */
+  /**
+   * Takes a snapshot without copying the records, so the duration hardly depends on their number.
+   */
   @Override
   public StateMachine.Snapshot takeSnapshot() throws IOException {
     return new SnapshotWriter(state);
@@ -165,55 +174,58 @@ public final class SessionTable implements TableView, StateMachine {
     waiters.reached(read.appliedIndex);
   }
 
-  /** Hears of every entry from now on. */
+  /** Registers a listener that is called after each log entry is applied. */
   public void onApplied(TableListener listener) {
     listeners.add(listener);
   }
 
-  /** Takes a listener away; a call that has begun still ends. */
+  /** Removes a listener. A callback that has already started still completes. */
   public void noMore(TableListener listener) {
     listeners.remove(listener);
   }
 
   /**
-   * Waits for an entry.
-   *
-   * @return the index of the last entry that was applied, once that is {@code index} or larger;
-   *     completed by the applying thread, so continuations must not block; or {@link
-   *     java.util.concurrent.RejectedExecutionException} if {@value IndexWaiters#MAX_WAITERS} wait
+   * Returns a future that completes with the applied index once that is at least {@code index}. The
+   * applying thread completes the future, so continuations must not block. The future fails with
+   * {@link java.util.concurrent.RejectedExecutionException} if {@value IndexWaiters#MAX_WAITERS}
+   * futures are already pending.
    */
   public CompletableFuture<Long> awaitApplied(long index) {
     return waiters.await(index);
   }
 
-  /** How many wait in {@link #awaitApplied}, of {@value IndexWaiters#MAX_WAITERS}. */
+  /**
+   * Returns the number of pending {@link #awaitApplied} futures, at most {@value
+   * IndexWaiters#MAX_WAITERS}.
+   */
   public int waiting() {
     return waiters.size();
   }
 
-  /** How many entries had this outcome since this process started. */
+  /** Returns how many log entries had the given outcome since this process started. */
   public long entries(Outcome outcome) {
     return outcomes.get(outcome.ordinal());
   }
 
-  /** How many mutations were applied since this process started. */
+  /** Returns how many mutations were applied since this process started. */
   public long mutations() {
     return mutations.get();
   }
 
-  /** The newest marks, oldest first. */
+  /** Returns the most recent digest checkpoints, oldest first. */
   public List<TableMark> marks() {
     return read(s -> List.copyOf(s.marks));
   }
 
   /**
-   * What the newest of {@link #marks} found in each scope; empty if that mark came with a snapshot.
+   * Returns the count and digest of each farm, table and map at the newest digest checkpoint. Empty
+   * if that checkpoint was loaded from a snapshot.
    */
   public Optional<MarkedScopes> marked() {
     return read(s -> Optional.ofNullable(s.marked));
   }
 
-  /** The restore that is under way, or was broken off; empty if there is none. */
+  /** Returns the backup restore that is in progress or was interrupted, if any. */
   public Optional<RestoreUnderWay> restoring() {
     return read(
         s ->
@@ -221,7 +233,10 @@ public final class SessionTable implements TableView, StateMachine {
                 .map(r -> new RestoreUnderWay(r.request(), r.savedAtMs(), r.records())));
   }
 
-  /** All records at one index: views, as those of {@link #records}. */
+  /**
+   * Returns a consistent view of all records at the current applied index, without copying the
+   * records.
+   */
   public TableCopy copy() {
     return read(
         s -> {
@@ -232,19 +247,25 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Which forms the log has brought so far beyond those that every release reads, see {@link
-   * EntryCodec#forms}: a member that lacks one cannot take part any more.
+   * Returns the codes of the optional log formats that the log has used so far; see {@link
+   * EntryCodec#forms}. A member that does not support one of them can no longer participate.
    */
   public SortedSet<Integer> forms() {
     return read(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.forms)));
   }
 
-  /** The sequence of the newest batch of the epoch; 0 before the first. */
+  /**
+   * Returns the sequence number of the last batch applied in the current epoch, or 0 if there is
+   * none.
+   */
   public long sequence() {
     return read(s -> s.sequence);
   }
 
-  /** The index of the entry that a request took effect with; empty if none is remembered. */
+  /**
+   * Returns the log index at which a request was applied, or empty if the request is not
+   * remembered.
+   */
   public OptionalLong appliedAt(UUID request) {
     return read(
         s -> {
@@ -284,7 +305,8 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public Map<SessionRecord, Integer> groups(Scope scope) {
-    // Of other kinds only those who made the records know what parts them.
+    // Only keys with a fixed-length prefix, such as Pound's listener and service, can be grouped
+    // without decoding the records.
     return RecordCodec.countedAt(scope.kind()) > 0 && records(scope) instanceof ScopeRecords records
         ? records.groups()
         : TableView.super.groups(scope);
@@ -359,7 +381,8 @@ public final class SessionTable implements TableView, StateMachine {
       try {
         what.accept(listener);
       } catch (RuntimeException e) {
-        // The entry is applied already; a listener's bug must not halt this member alone.
+        // The entry is already applied, so a bug in a listener must not halt this member while the
+        // others continue.
         log.error("The listener {} failed to process an applied log entry.", listener, e);
       }
     }

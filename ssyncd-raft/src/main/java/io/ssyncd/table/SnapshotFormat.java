@@ -3,33 +3,43 @@ package io.ssyncd.table;
 import java.util.zip.CRC32C;
 
 /**
- * How a snapshot's bytes lie. Big-endian; names are UTF-8 behind a byte that counts them.
+ * Defines the binary format of a Raft snapshot. Integers are big-endian. Names are UTF-8 with a
+ * one-byte length prefix. The fields are, in order:
  *
- * <pre>
- * magic "SSYNCDT1" | version u16 = 1, 2 or 3
- * forms, from version 3 on: n u8, form u8[n]       see {@link io.ssyncd.log.EntryCodec}
- * appliedIndex i64 | epoch i64 | sequence i64 | 0 u8, or 1 u8 and the ingester's name
- * started: n u32, feed[n]      feed: kind u8 | name
- * stopped: n u32, feed[n]
- * requests: n u32, n at most 4096, oldest first: request u64 u64 | index i64 | outcome u8
- * marks: n u32, n at most 16, oldest first: request u64 u64 | index i64 | digest u64
- * restore, from version 2 on: 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 | parts u32 | scopes
- * scopes: n u32, each: kind u8 | name | n u32, n at least 1, each: length u16 | record
- * services, from version 3 on: n u8, each: form u8 | n u16, state[n], ... | 0 u16
- * digest u64 | {@link CRC32C} of all before it u32
- * </pre>
+ * <ul>
+ *   <li>{@code magic "SSYNCDT1" | version u16 = 1, 2 or 3}
+ *   <li>Optional formats in use, from version 3: {@code n u8, form u8[n]}; see {@link
+ *       io.ssyncd.log.EntryCodec}
+ *   <li>{@code appliedIndex i64 | epoch i64 | sequence i64 | 0 u8, or 1 u8 and the ingester's name}
+ *   <li>Started feeds, then stopped feeds: {@code n u32, each: kind u8 | name}
+ *   <li>Requests, at most 4096, oldest first: {@code n u32, each: request u64 u64 | index i64 |
+ *       outcome u8}
+ *   <li>Digest checkpoints, at most 16, oldest first: {@code n u32, each: request u64 u64 | index
+ *       i64 | digest u64}
+ *   <li>Staged restore, from version 2: {@code 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 |
+ *       parts u32 | scopes}
+ *   <li>Scopes: {@code n u32, each: kind u8 | name | n u32, at least 1, each: length u16 | record}
+ *   <li>Additional state machines, from version 3: {@code n u8, each: form u8 | n u16, state[n],
+ *       ... | 0 u16}
+ *   <li>{@code digest u64}, then the {@link CRC32C} (u32) of all preceding bytes
+ * </ul>
  */
 final class SnapshotFormat {
-  /** "SSYNCDT1". */
+  /** The ASCII text "SSYNCDT1", with which every snapshot starts. */
   static final long MAGIC = 0x5353_594E_4344_5431L;
 
-  /** Of what every release reads: members that have not been upgraded yet take it. */
+  /**
+   * The snapshot version that every release can read, including members that are not yet upgraded.
+   */
   static final int VERSION = 2;
 
-  /** Where entries have named forms. */
+  /**
+   * The snapshot version that is written once the log has used an optional format, such as an
+   * additional record kind or state machine.
+   */
   static final int VERSION_WITH_FORMS = 3;
 
-  /** What is read and written at a time. */
+  /** The size of the I/O buffer for reading and writing snapshots. */
   static final int BUFFER_BYTES = 64 * 1024;
 
   private SnapshotFormat() {}

@@ -9,7 +9,10 @@ import java.util.Arrays;
 import java.util.UUID;
 import java.util.zip.CRC32C;
 
-/** Reads a snapshot's fields, counting bytes and checking them off against the checksum. */
+/**
+ * Reads the fields of a snapshot or backup file, while tracking the byte offset and a running
+ * checksum.
+ */
 final class SnapshotInput {
   private final InputStream from;
   private final CRC32C checksum = new CRC32C();
@@ -31,7 +34,7 @@ final class SnapshotInput {
     return view.getShort(0) & 0xFFFF;
   }
 
-  /** A count that fits into a positive int. */
+  /** Reads a 32-bit count and rejects negative values. */
   int count(String what) throws IOException {
     take(4, what);
     int count = view.getInt(0);
@@ -62,13 +65,13 @@ final class SnapshotInput {
     return name;
   }
 
-  /** At most 65,535 bytes; in a buffer that the next call uses again. */
+  /** Reads at most 65,535 bytes. The next read overwrites the returned buffer. */
   byte[] bytes(int length, String what) throws IOException {
     take(length, what);
     return bytes;
   }
 
-  /** Reads the checksum of all before it, and compares it. */
+  /** Reads a stored checksum and compares it with the checksum of all preceding bytes. */
   void checksum() throws IOException {
     int computed = (int) checksum.getValue();
     take(4, "checksum");
@@ -80,12 +83,12 @@ final class SnapshotInput {
     }
   }
 
-  /** How many bytes have been read. */
+  /** Returns the number of bytes read so far. */
   long offset() {
     return offset;
   }
 
-  /** Reads the checksum, compares it, and demands the end. */
+  /** Verifies the final checksum and that no data follows it. */
   void end() throws IOException {
     checksum();
     if (from.read() >= 0) {
@@ -93,7 +96,7 @@ final class SnapshotInput {
     }
   }
 
-  /** Says what, and how far the reader was. */
+  /** Creates an exception whose message gives the problem and the current byte offset. */
   IOException unusable(String what) {
     return new UnusableSnapshotException(message(what), null);
   }

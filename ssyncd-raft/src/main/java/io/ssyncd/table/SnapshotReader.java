@@ -16,8 +16,9 @@ import java.util.SortedMap;
 import java.util.UUID;
 
 /**
- * Reads a state that {@link SnapshotWriter} wrote. Whatever is wrong with the bytes is an {@link
- * IOException} that says what and where; memory is taken only for records that have been read.
+ * Reads a snapshot that {@link SnapshotWriter} wrote. Any corruption causes an {@link IOException}
+ * that gives the problem and its offset. Memory is allocated only for records that were actually
+ * read.
  */
 final class SnapshotReader {
   private final SnapshotInput from;
@@ -32,8 +33,8 @@ final class SnapshotReader {
   }
 
   /**
-   * The state; the state machines beside the table have taken up theirs, also if what comes behind
-   * it turns out to be damaged: the member ends then.
+   * Reads the replicated state. The additional state machines load their data immediately, even if
+   * a later part of the snapshot is corrupt. That is safe because the member then stops.
    */
   static TableState read(
       InputStream source, Interner interner, SortedMap<Integer, StateMachine> services)
@@ -42,7 +43,8 @@ final class SnapshotReader {
     try {
       return reader.read();
     } catch (IllegalArgumentException e) {
-      // Names, feeds, kinds and outcomes are checked by those who make them.
+      // The constructors and factories of scopes, feeds, kinds and outcomes throw this exception
+      // for invalid values.
       throw reader.from.unusable(String.valueOf(e.getMessage()), e);
     }
   }
@@ -85,7 +87,10 @@ final class SnapshotReader {
     return state;
   }
 
-  /** A newer release, or one with more state machines, may know what this one does not. */
+  /**
+   * Reads the codes of the record kinds and state machines that the snapshot uses. Rejects unknown
+   * codes, which a newer release may have written.
+   */
   private void forms() throws IOException {
     int count = from.u8("number of forms");
     for (int i = 0; i < count; i++) {

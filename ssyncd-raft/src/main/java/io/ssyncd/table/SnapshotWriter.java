@@ -22,9 +22,10 @@ import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A state as {@link SnapshotFormat} says, as it was when this was made: what is small has been
- * written into memory, records are written from a view of the table. Neither order of records nor
- * order of scopes is the same on every member, so nor are the bytes; the digest in them is.
+ * A point-in-time snapshot of the replicated state, written in {@link SnapshotFormat}. The
+ * constructor serialises the metadata into memory, and the records are written later from a
+ * copy-on-write view. The order of records differs between members, so their snapshots have
+ * different bytes but the same digest.
  */
 final class SnapshotWriter implements StateMachine.Snapshot {
   private final ByteArrayOutputStream small = new ByteArrayOutputStream();
@@ -36,9 +37,9 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private final long digest;
 
   /**
-   * The state now.
+   * Captures the current state.
    *
-   * @throws IOException if a state machine beside the table cannot write its own
+   * @throws IOException if an additional state machine cannot take its snapshot
    */
   SnapshotWriter(TableState state) throws IOException {
     before(state);
@@ -50,7 +51,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     digest = state.digest();
   }
 
-  /** Writes, and flushes; does not close. */
+  /** Writes the snapshot and flushes the stream, but does not close it. */
   @Override
   public void writeTo(OutputStream target) throws IOException {
     CheckedOutputStream checked = new CheckedOutputStream(target, new CRC32C());
@@ -160,8 +161,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   }
 
   /**
-   * The digest is kept up entry by entry; a snapshot of records that no longer come to it could not
-   * be read again, by anybody, when the log before it is gone.
+   * Verifies the records against the incrementally maintained digest. No member could load a
+   * snapshot with a mismatch, and the log before the snapshot would already be compacted.
    */
   private static void check(ScopeRecords scope, long sum) throws IOException {
     if (sum != scope.sum()) {

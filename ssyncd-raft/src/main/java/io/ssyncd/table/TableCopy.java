@@ -9,12 +9,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The records of the table as they were at one index.
+ * A consistent view of all replicated records at one log index.
  *
- * @param index of the last entry that was applied
- * @param epoch of the newest OPEN
- * @param digest of the records alone, 16 hexadecimal digits, see {@link TableDigest}
- * @param records by farm and table
+ * @param index the index of the last applied entry
+ * @param epoch the index of the last applied OPEN entry
+ * @param digest the digest of only the records, as 16 hexadecimal digits; see {@link TableDigest}
+ * @param records the records by farm, table or map
  */
 public record TableCopy(
     long index, long epoch, String digest, SortedMap<Scope, List<SessionRecord>> records) {
@@ -22,7 +22,7 @@ public record TableCopy(
     records = Collections.unmodifiableSortedMap(new TreeMap<>(records));
   }
 
-  /** How many records of a kind there are. */
+  /** Returns the number of records of the given kind. */
   public long count(Kind kind) {
     return records.entrySet().stream()
         .filter(each -> each.getKey().kind() == kind)

@@ -9,46 +9,49 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
 /**
- * The digest by which members tell whether they hold the same: the sum, modulo 2^64, of a hash of
- * each record. A sum does not depend on the order, and a record that goes takes its hash out again.
+ * Computes the digest that members compare to detect diverged state: the sum, modulo 2^64, of the
+ * hashes of all records. A sum is independent of order, and deleting a record subtracts its hash.
  *
- * <p>The hash of a record runs over its scope (kind, name) and then its form in {@link
- * RecordCodec}. It takes 8 bytes at a time, little-endian, the rest filled up with zeros, into a
- * state of 64 bits: {@code h = rotl(h ^ w * A, 29) * B; h ^= h >>> 32}. Each such step loses
- * nothing of either word or state, so that inputs that differ in one word never collide. The length
- * is in the initial state, and two more rounds of multiplication at the end spread the last word. A
- * member's total adds hashes of what else is replicated: epoch, sequence, ingester and feeds; and
- * each remembered request.
+ * <p>A record's hash covers its scope (kind and name) and its {@link RecordCodec} encoding. The
+ * input is consumed in zero-padded, little-endian 8-byte words: {@code h = rotl(h ^ w * A, 29) * B;
+ * h ^= h >>> 32}. Each step is invertible, so inputs that differ in one word never collide. The
+ * initial state includes the length, and two final multiplications mix the last word. A member's
+ * total also includes the epoch, sequence, ingester, feeds and remembered requests.
  *
- * <p>It finds accidents: a bug, a bad disk, a lost batch. It is no defence against somebody who
- * chooses records so that sums agree; nothing is decided by it but whether to warn.
+ * <p>The digest detects accidents such as bugs, disk errors and lost batches. It does not resist
+ * deliberate collisions, and only decides whether to raise a warning.
  *
- * <p>Members of different releases compare digests: a change here needs a new version of the
- * entries. Thread-safe.
+ * <p>Different releases compare digests, so any change requires a new log entry version.
+ * Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class TableDigest {
   private static final VarHandle WORD =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-  /** 2^64 over the golden ratio, made odd. */
+  /**
+   * The multiplicative hashing constant: 2^64 divided by the golden ratio, rounded to an odd
+   * number.
+   */
   private static final long A = 0x9E37_79B9_7F4A_7C15L;
 
   private static final long B = 0xD1B5_4A32_D192_ED03L;
   private static final long C = 0xBF58_476D_1CE4_E5B9L;
   private static final long D = 0x94D0_49BB_1331_11EBL;
 
-  /** What the hashes of a scope's records start from. */
+  /** Returns the hash seed for the records of one farm, table or map. */
   static long seed(Scope scope) {
     byte[] name = scope.name().getBytes(StandardCharsets.UTF_8);
     return hash(scope.kind().code(), name, name.length);
   }
 
-  /** The hash of the first {@code length} bytes. */
+  /** Hashes the first {@code length} bytes. */
   static long hash(long seed, byte[] bytes, int length) {
     return hash(seed, bytes, 0, length);
   }
 
-  /** The hash of {@code length} bytes from {@code offset} on. */
+  /** Hashes {@code length} bytes, starting at {@code offset}. */
   static long hash(long seed, byte[] bytes, int offset, int length) {
     long h = mix(seed + length * A);
     int at = offset;
@@ -66,7 +69,10 @@ public final class TableDigest {
     return mix(h);
   }
 
-  /** As people and other members see it: 16 hexadecimal digits. */
+  /**
+   * Formats a digest as 16 hexadecimal digits, the form shown to operators and sent to other
+   * members.
+   */
   static String text(long digest) {
     return HexFormat.of().toHexDigits(digest);
   }

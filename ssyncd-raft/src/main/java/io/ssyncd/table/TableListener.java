@@ -5,24 +5,24 @@ import io.ssyncd.log.Outcome;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hears of every entry after it has been applied. Called by the thread that applies entries, one
- * call at a time, in the order of the log: must return at once, and must not wait for the log.
+ * Receives a callback after each log entry is applied. Callbacks run on the applying thread, one at
+ * a time and in log order. They must return quickly and must not wait for the log.
  */
 public interface TableListener {
   /**
-   * An entry has been applied; the table shows it already.
+   * Called after an entry was applied, when its effects are already visible to readers.
    *
-   * @param index its place in the log
-   * @param entry what it was; null if it was malformed
-   * @param outcome what became of it
+   * @param index the entry's log index
+   * @param entry the decoded entry, or null if it was malformed
+   * @param outcome the result of applying the entry
    */
   void applied(long index, @Nullable Entry entry, Outcome outcome);
 
   /**
-   * The whole table was replaced by a snapshot: epoch, feeds and records may all have changed, and
-   * the entries up to the index will not be heard of.
+   * Called after a snapshot replaced the whole replicated state. The entries in the snapshot are
+   * not reported individually.
    *
-   * @param index of the last entry in the snapshot
+   * @param index the last log index included in the snapshot
    */
   default void restored(long index) {}
 }

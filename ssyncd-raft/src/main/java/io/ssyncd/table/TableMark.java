@@ -3,11 +3,11 @@ package io.ssyncd.table;
 import java.util.UUID;
 
 /**
- * The digest of the table as it was at an entry {@link io.ssyncd.log.Entry.Mark}: members that hold
- * the same have the same digest for the same request.
+ * A digest checkpoint: the digest of the replicated state at an {@link io.ssyncd.log.Entry.Mark}
+ * entry. Members with identical state have the same digest for the same request.
  *
- * @param request the comparison that asked
- * @param index the entry's place in the log
+ * @param request the ID of the comparison request
+ * @param index the entry's log index
  * @param digest 16 hexadecimal digits, see {@link TableDigest}
  */
 public record TableMark(UUID request, long index, String digest) {}

@@ -18,11 +18,11 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that is replicated, and the rules by which entries change it. Depends on nothing but the
- * entries: no clock, no chance, no configuration, no order of a hash table. Not thread-safe.
+ * Holds the replicated state and the rules by which log entries change it. The rules are
+ * deterministic: they use no clock, randomness, configuration or hash table order. Not thread-safe.
  */
 final class TableState {
-  /** How many marks are kept. */
+  /** The maximum number of digest checkpoints that are kept. */
   static final int MAX_MARKS = 16;
 
   long appliedIndex;
@@ -34,21 +34,27 @@ final class TableState {
   final RequestMemory requests = new RequestMemory();
   final Deque<TableMark> marks = new ArrayDeque<>();
 
-  /** Of the newest mark that this member itself has applied. */
+  /**
+   * The digest of each farm, table and map at the newest checkpoint that this member applied
+   * itself. Null after loading a snapshot.
+   */
   @Nullable MarkedScopes marked;
 
   Scopes scopes = new Scopes();
 
-  /** What a restore has gathered; null if none is under way. */
+  /** The staged records of a backup restore, or null if no restore is in progress. */
   @Nullable Restoring restoring;
 
   /**
-   * Which forms entries have named so far, see {@link io.ssyncd.log.EntryCodec}: whoever is to read
-   * this state has to know them all. Never shrinks.
+   * The codes of the optional log formats used so far; see {@link io.ssyncd.log.EntryCodec}. A
+   * member must support all of them to load this state. The set never shrinks.
    */
   final SortedSet<Integer> forms = new TreeSet<>();
 
-  /** The state machines beside the table, by code: part of what is replicated. */
+  /**
+   * The additional state machines that share the log, by code. They are part of the replicated
+   * state.
+   */
   final SortedMap<Integer, StateMachine> services;
 
   TableState(SortedMap<Integer, StateMachine> services) {
@@ -74,7 +80,10 @@ final class TableState {
     return Outcome.APPLIED;
   }
 
-  /** The state machine of a code; this member must not go on without it. */
+  /**
+   * Returns the state machine with the given code. An unknown code throws an exception that halts
+   * this member, because skipping the entry would make the state diverge.
+   */
   StateMachine service(int code) {
     StateMachine service = services.get(code);
     if (service == null) {
@@ -126,7 +135,8 @@ final class TableState {
         return Outcome.GAP;
       }
       scopes = under.replacing(scopes);
-      // What the leader's sources said before they were written anew is no news any more.
+      // End the epoch, so that batches that the leader collected before the restore are rejected as
+      // stale.
       epoch = index;
       sequence = 0;
       ingester = null;
@@ -177,9 +187,9 @@ final class TableState {
   }
 
   /**
-   * Records, requests, feeds, epoch, ingester, sequence, what a restore has gathered, and the state
-   * machines beside the table. Not the marks: a member that once differed would differ for as long
-   * as it remembered that.
+   * Returns the digest of the records, requests, feeds, epoch, ingester, sequence, staged restore
+   * and additional state machines. Earlier digest checkpoints are excluded, because a past mismatch
+   * would otherwise persist after the state was repaired.
    */
   long digest() {
     Restoring under = restoring;
@@ -196,7 +206,7 @@ final class TableState {
   private long digestOfTheRest() {
     StringBuilder text = new StringBuilder();
     text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
-    // A feed's name holds no NUL.
+    // NUL is a safe separator, because feed names cannot contain it.
     started.forEach(feed -> text.append("\0+").append(feed));
     stopped.forEach(feed -> text.append("\0-").append(feed));
     byte[] utf8 = text.toString().getBytes(StandardCharsets.UTF_8);

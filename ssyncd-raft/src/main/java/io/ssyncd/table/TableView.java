@@ -13,38 +13,38 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import org.jspecify.annotations.Nullable;
 
-/** The replicated table as readers see it. Thread-safe; every call sees one consistent state. */
+/** A read-only view of the replicated state. Thread-safe; each call sees one consistent state. */
 public interface TableView {
-  /** The record of that key; null if there is none. */
+  /** Returns the record with the given key, or null if there is none. */
   @Nullable SessionRecord get(SessionKey key);
 
   /**
-   * When a record was deleted last, in milliseconds since 1970: what a host still has of it and was
-   * not used since is out of date. Empty if it never was, or so long ago that this member has
-   * forgotten; says nothing of what came after. Of sessions of farms it tells what operators purged
-   * and cleared, of all others what was deleted, but for a clear.
+   * Returns when a record was last deleted, in milliseconds since 1970, even if it was re-created
+   * since. A local copy that has not been used since that time is stale. Empty if this member
+   * remembers no deletion. For Pound sessions, only purges and clears by an operator count. For
+   * other kinds, every deletion counts except a clear.
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();
   }
 
   /**
-   * When an operator last cleared the scope or purged any of its records, in cluster time unless a
-   * view converts it; empty if there was no such command. Unlike {@link #droppedAtMs}, this is
-   * replicated and survives restarts and snapshots.
+   * Returns when an operator last cleared the farm, table or map or purged any of its records, or
+   * empty if that never happened. The value is in cluster time unless a view converts it. Unlike
+   * {@link #droppedAtMs}, the value is replicated and survives restarts and snapshots.
    */
   default OptionalLong dropWatermarkMs(Scope scope) {
     return OptionalLong.empty();
   }
 
   /**
-   * Whether a record that was found on a host may be a leftover copy of one that the cluster has
-   * dropped. Such a record must not be adopted or merged until its client uses it again. That is
-   * the case if the table lacks the key, and the record was last used no later than {@link
-   * #droppedAtMs} or {@link #dropWatermarkMs}. Do not apply this check to a live event, because
+   * Returns whether a record found in the local Pound or kernel may be a stale copy of a deleted
+   * record. That is the case if the key is not in the replicated state, and the record was last
+   * used no later than {@link #droppedAtMs} or {@link #dropWatermarkMs}. Such a record must not be
+   * replicated until its client uses it again. Do not apply this check to a live event, because
    * Pound rounds its times down to whole seconds.
    *
-   * @param record with the key under which it would be replicated
+   * @param record the local record, with the key under which it would be replicated
    */
   default boolean isLeftover(SessionRecord record) {
     SessionKey key = record.key();
@@ -56,16 +56,16 @@ public interface TableView {
   }
 
   /**
-   * All records of a scope as they are, in no particular order, whatever happens to the table
-   * later. The table keeps bytes, of which the list makes a record each time that it is asked for
-   * one (about 0.1 us): go through it once, and keep no more of the records than is needed.
+   * Returns an unordered point-in-time view of the records of one farm, table or map. Every access
+   * decodes a record (about 0.1 microseconds), so iterate once and retain only the records you
+   * need.
    */
   List<SessionRecord> records(Scope scope);
 
   /**
-   * Records of a scope in groups, each of one service or whatever else a kind has its records
-   * parted by; one part may have several groups. By one record of each, how many there are: a table
-   * makes no records to count them.
+   * Counts records in groups, without decoding all records where possible. Maps one record of each
+   * group to the group's size. All records of a group belong to the same service, but one service
+   * may have several groups.
    */
   default Map<SessionRecord, Integer> groups(Scope scope) {
     Map<SessionRecord, Integer> groups = new HashMap<>();
@@ -73,30 +73,45 @@ public interface TableView {
     return groups;
   }
 
-  /** How many records each scope holds; scopes without any are left out. */
+  /** Returns the record count of each non-empty farm, table and map. */
   SortedMap<Scope, Integer> counts();
 
-  /** How many records of a kind there are. */
+  /** Returns the number of records of the given kind. */
   int count(Kind kind);
 
-  /** The feeds that operators started, by whatever member leads. */
+  /**
+   * Returns the feeds (farms, or groups of tables or maps) whose replication an operator has
+   * started. The set survives leader changes.
+   */
   SortedSet<Feed> startedFeeds();
 
-  /** The feeds that operators stopped. */
+  /**
+   * Returns the feeds (farms, or groups of tables or maps) whose replication an operator has
+   * stopped.
+   */
   SortedSet<Feed> stoppedFeeds();
 
-  /** The epoch of the newest OPEN; 0 before the first. */
+  /**
+   * Returns the current epoch: the log index of the last applied OPEN entry or completed restore,
+   * or 0 if there is none.
+   */
   long epoch();
 
-  /** The ingester of the newest OPEN; null before the first. */
+  /**
+   * Returns the member whose record changes are accepted in the current epoch, or null if there is
+   * none.
+   */
   @Nullable String ingester();
 
-  /** The index of the last entry that was applied. */
+  /** Returns the index of the last applied log entry. */
   long appliedIndex();
 
-  /** The digest of all that is replicated, see {@link TableDigest}: 16 hexadecimal digits. */
+  /**
+   * Returns the digest of the whole replicated state as 16 hexadecimal digits; see {@link
+   * TableDigest}.
+   */
   String digest();
 
-  /** The digest of the records of one scope. */
+  /** Returns the digest of the records of one farm, table or map. */
   String digest(Scope scope);
 }

@@ -3,7 +3,10 @@ package io.ssyncd.table;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Bytes that are no snapshot, or a damaged one; says what is wrong, and before which byte. */
+/**
+ * Thrown if data is not a readable snapshot or backup. The message gives the problem and the byte
+ * offset.
+ */
 public final class UnusableSnapshotException extends IOException {
   private static final long serialVersionUID = 1L;
 

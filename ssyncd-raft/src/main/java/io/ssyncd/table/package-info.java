@@ -1,7 +1,9 @@
 /**
- * The replicated table: what every member makes of the entries of the log, and how it is counted,
- * compared (digest) and kept (snapshot). Nothing here knows a clock, a bound of size, or this
- * member's configuration: members would differ. Whoever proposes an entry sees to those.
+ * The Raft state machine that holds the replicated records, with its digests and snapshots. Start
+ * with {@link SessionTable}.
+ *
+ * <p>Applying an entry must be deterministic, so it does not depend on a clock, a size limit or the
+ * local configuration. The member that proposes an entry handles those.
  */
 @NullMarked
 package io.ssyncd.table;

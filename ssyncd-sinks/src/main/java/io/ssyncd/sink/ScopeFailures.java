@@ -4,8 +4,10 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What failed at which table, while the others had their turn: whoever wanted it done has to know,
- * but no table needs to wait for another. Not thread-safe.
+ * Collects per-table or per-map failures, so that an operation can continue with the others and
+ * report all failures at the end. Not thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ScopeFailures {
   private final String what;
@@ -13,17 +15,17 @@ public final class ScopeFailures {
   private @Nullable IOException first;
 
   /**
-   * None yet.
+   * Creates an empty collector.
    *
-   * @param what a word for a table
-   * @param done what was to be done with the tables, as in "table T cannot be written"
+   * @param what the noun for messages, such as "table" or "map"
+   * @param done the past participle for messages, such as "written" in "table T cannot be written"
    */
   public ScopeFailures(String what, String done) {
     this.what = what;
     this.done = done;
   }
 
-  /** It was not done with this one. */
+  /** Records that the operation failed for the given table or map. */
   public void add(String table, IOException why) {
     IOException named =
         new IOException(what + " " + table + " cannot be " + done + ": " + why, why);
@@ -35,9 +37,10 @@ public final class ScopeFailures {
   }
 
   /**
-   * To be called at the end.
+   * Throws the first recorded failure, if there is one. Call this method after all tables or maps
+   * have been processed.
    *
-   * @throws IOException the first failure, with those after it; none if nothing failed
+   * @throws IOException the first failure, with later ones attached as suppressed exceptions
    */
   public void throwIfAny() throws IOException {
     if (first != null) {

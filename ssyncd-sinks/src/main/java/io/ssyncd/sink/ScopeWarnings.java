@@ -13,9 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What writes found to warn of: each warning stays until a write of the same table finds it no
- * more, or its cause is seen to be gone, and is logged when it is new or says something else. For
- * one writer; {@link #all} is for any thread.
+ * Tracks the warnings that writes raise for each table or map. A warning stays until a later write
+ * of the same table no longer raises it, or until its cause is gone. It is logged when it is new or
+ * its text changes. Only one thread may write, but any thread may call {@link #all}.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ScopeWarnings {
   private static final Logger log = LoggerFactory.getLogger(ScopeWarnings.class);
@@ -23,15 +25,15 @@ public final class ScopeWarnings {
   private final Kind kind;
   private final SortedMap<Subject, Warning> warnings = new ConcurrentSkipListMap<>();
 
-  /** What the write under way has found. */
+  /** The warnings that the current write has raised so far. */
   private final SortedMap<Subject, Warning> found = new TreeMap<>();
 
-  /** None yet, of tables of a kind. */
+  /** Creates an empty set of warnings for one record kind. */
   public ScopeWarnings(Kind kind) {
     this.kind = kind;
   }
 
-  /** What a warning is about: a table, or all of them if its name is empty. */
+  /** Identifies a warning by its code and table. An empty table name means all tables. */
   private record Subject(String code, String table) implements Comparable<Subject> {
     @Override
     public int compareTo(Subject other) {
@@ -40,15 +42,15 @@ public final class ScopeWarnings {
     }
   }
 
-  /** A write begins. */
+  /** Starts collecting the warnings of a new write. */
   public void begin() {
     found.clear();
   }
 
   /**
-   * The write has found something.
+   * Raises a warning during the current write.
    *
-   * @param table empty if it is about all
+   * @param table the affected table or map, or empty if all are affected
    */
   public void warn(String code, String table, String text) {
     Subject about = new Subject(code, table);
@@ -59,7 +61,10 @@ public final class ScopeWarnings {
     found.put(about, warning);
   }
 
-  /** The write of that order ended, well or not: what it was about and did not find is over. */
+  /**
+   * Finishes a write, whether or not it succeeded. Clears the warnings of the written tables that
+   * this write did not raise again.
+   */
   public void end(WriteOrder order) {
     warnings.putAll(found);
     warnings.keySet().removeIf(old -> isAbout(order, old) && !found.containsKey(old));
@@ -70,9 +75,10 @@ public final class ScopeWarnings {
   }
 
   /**
-   * What is to be warned of now.
+   * Returns the active warnings.
    *
-   * @param isOver whether the cause of a code at a table is gone, though nothing was written since
+   * @param isOver tests a warning code and table name for whether the cause has disappeared since
+   *     the last write
    */
   public List<Warning> all(BiPredicate<String, String> isOver) {
     warnings.keySet().removeIf(old -> isOver.test(old.code(), old.table()));

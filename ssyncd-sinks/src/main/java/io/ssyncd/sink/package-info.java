@@ -1,4 +1,7 @@
-/** What sinks have in common that write tables of the kernel. */
+/**
+ * Error and warning collection that is shared by the writers of xt_recent tables and nftables maps.
+ * Start with {@link ScopeWarnings}.
+ */
 @NullMarked
 package io.ssyncd.sink;
 

@@ -6,28 +6,28 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The section of the configuration file that a kind of record has, read key by key. What is wrong
- * is noted with file, line and key, and the daemon does not start; the default is returned. So is a
- * key that nobody asked for.
+ * Reads the configuration section of one record kind. For an invalid value, a getter records an
+ * error with file, line and key, and returns the default. A key that is never read is also an
+ * error. Any error prevents the daemon from starting.
  */
 public interface KindSettings {
-  /** Whether the file has this section at all. */
+  /** Returns whether the configuration file contains this section. */
   boolean present();
 
-  /** Whether it has a key. */
+  /** Returns whether this section contains the key. */
   boolean has(String key);
 
-  /** The keys of a section whose keys are names. */
+  /** Returns all keys, for a section whose keys are user-chosen names. */
   List<String> names();
 
-  /** A section in this one; empty if it is not there. */
+  /** Returns a nested section, which is empty if the file does not contain it. */
   KindSettings section(String key);
 
   String string(String key, String fallback);
 
   Optional<String> string(String key);
 
-  /** A string that has to be there; {@code ""} if it is not. */
+  /** Returns a mandatory string. If the key is missing, records an error and returns {@code ""}. */
   String required(String key);
 
   boolean bool(String key, boolean fallback);
@@ -40,13 +40,13 @@ public interface KindSettings {
 
   List<String> strings(String key, List<String> fallback);
 
-  /** One of an enum's constants, in lower case. */
+  /** Returns the enum constant whose lower-case name is the key's value. */
   <E extends Enum<E>> E word(String key, E fallback, Class<E> type);
 
   /**
-   * Says what is wrong with the value of a key.
+   * Records an error for the value of a key.
    *
-   * @param what goes on where the name of the key ends: "is a path, not x"
+   * @param what the rest of a sentence that starts with the key's name, such as "must be a path"
    */
   void wrong(String key, String what);
 }

@@ -1,4 +1,7 @@
-/** What kinds of records are told by the configuration file. */
+/**
+ * Gives each record kind access to its section of the configuration file. Start with {@link
+ * KindSettings}.
+ */
 @NullMarked
 package io.ssyncd.source;
 

@@ -11,16 +11,19 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The keys of the sessions that a cluster has acknowledged: that any of its members has applied
- * while it was watched. Where nothing expires, none of them may ever be missing again.
+ * Collects the keys of committed sessions, meaning those that any member applied while it was being
+ * watched. Unless sessions expire, none of these keys may be lost later.
  *
- * <p>Used by one thread; the streams tell theirs on others.
+ * <p>Call its methods from one thread. The watch streams add keys on their own threads.
  */
 public final class AcknowledgedSessions implements AutoCloseable {
   private final Map<String, Long> firstSeen = new ConcurrentHashMap<>();
   private final Map<Long, WatchStream> streamsByPid = new HashMap<>();
 
-  /** Watches every daemon that runs and is not watched yet; they must be up already. */
+  /**
+   * Starts watching each running daemon that is not watched yet. The daemons must already accept
+   * control connections.
+   */
   public AcknowledgedSessions watch(Cluster cluster) {
     try {
       for (Member member : cluster.running()) {
@@ -35,7 +38,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
     }
   }
 
-  /** How many there are. */
+  /** Returns the number of acknowledged session keys. */
   public int count() {
     return firstSeen.size();
   }
@@ -45,12 +48,15 @@ public final class AcknowledgedSessions implements AutoCloseable {
     return Set.copyOf(firstSeen.keySet());
   }
 
-  /** How many begin so. */
+  /** Returns the number of acknowledged keys that start with the prefix. */
   public long count(String prefix) {
     return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();
   }
 
-  /** When the first that begins so was seen, by {@link System#nanoTime}. */
+  /**
+   * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
+   * if there is none.
+   */
   public OptionalLong firstOf(String prefix) {
     return firstSeen.entrySet().stream()
         .filter(seen -> seen.getKey().startsWith(prefix))
@@ -58,7 +64,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
         .min();
   }
 
-  /** Those that a member's table lacks, in order. */
+  /** Returns the acknowledged keys that are missing from the member's replicated state, sorted. */
   public Set<String> missingIn(Member member, String farm) {
     Set<String> missing = new TreeSet<>(firstSeen.keySet());
     try {

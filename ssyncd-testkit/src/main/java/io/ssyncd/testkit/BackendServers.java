@@ -13,8 +13,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * A small HTTP server for each backend of a farm, so that a real Pound finds somebody there. It
- * answers with its {@linkplain FarmChange#name name}.
+ * Runs a small HTTP server for each backend of a farm, for tests with a real Pound. Each server
+ * responds with its {@linkplain FarmChange#name address and port}.
  */
 public final class BackendServers implements Closeable {
   private static final int BACKLOG = 128;
@@ -28,7 +28,7 @@ public final class BackendServers implements Closeable {
             return thread;
           });
 
-  /** Starts the server of one backend. */
+  /** Starts the HTTP server for one backend. */
   public void start(Farm.Backend backend) throws IOException {
     byte[] body = FarmChange.name(backend).getBytes(StandardCharsets.US_ASCII);
     InetAddress address = InetAddress.getByName(backend.content());
@@ -46,7 +46,7 @@ public final class BackendServers implements Closeable {
     servers.put(FarmChange.name(backend), server);
   }
 
-  /** Stops the server of one backend: a connect to it fails from now on. */
+  /** Stops a backend's HTTP server, so that connections to it are refused. */
   void stop(Farm.Backend backend) {
     HttpServer server = servers.remove(FarmChange.name(backend));
     if (server != null) {

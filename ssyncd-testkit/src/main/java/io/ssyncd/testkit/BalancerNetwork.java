@@ -6,11 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Balancers apart: each in a network namespace of its own, with its own kernel tables, all on one
- * bridge in a further namespace. Needs root; see {@link NetworkNamespace#allowed}.
+ * A test network in which each balancer has its own network namespace and kernel tables. A bridge
+ * in a separate namespace connects them. Requires root; see {@link NetworkNamespace#allowed}.
  */
 public final class BalancerNetwork implements AutoCloseable {
-  /** What all addresses begin with; the balancers have the first. */
+  /** Prefix of all IP addresses in this network. The balancers use the lowest host numbers. */
   public static final String PREFIX = "10.213.0.";
 
   private static final String NETMASK = "/24";
@@ -22,7 +22,7 @@ public final class BalancerNetwork implements AutoCloseable {
     this.bridge = bridge;
   }
 
-  /** A network of so many balancers, at 10.213.0.1 and so on. */
+  /** Creates a network with the given number of balancers, at 10.213.0.1 and upwards. */
   public static BalancerNetwork of(int balancers) throws IOException, InterruptedException {
     BalancerNetwork network = new BalancerNetwork(NetworkNamespace.create());
     try {
@@ -60,8 +60,8 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /**
-   * Plugs in the namespace that this process runs in, which should be one of its own ({@code
-   * unshare -n}), with addresses of the balancers' network.
+   * Connects this process's network namespace to the bridge and gives it the addresses. The process
+   * should run in a private namespace ({@code unshare -n}).
    */
   public void plugInThisProcess(Iterable<String> addresses)
       throws IOException, InterruptedException {
@@ -75,12 +75,12 @@ public final class BalancerNetwork implements AutoCloseable {
     }
   }
 
-  /** The balancers' namespaces. */
+  /** Returns the network namespaces of the balancers. */
   public List<NetworkNamespace> namespaces() {
     return List.copyOf(namespaces);
   }
 
-  /** The balancers as hosts of a cluster. */
+  /** Returns one test cluster host for each balancer's namespace. */
   public List<Host> hosts() {
     List<Host> hosts = new ArrayList<>();
     for (NetworkNamespace namespace : namespaces) {
@@ -90,30 +90,30 @@ public final class BalancerNetwork implements AutoCloseable {
     return hosts;
   }
 
-  /** The namespace that a member lives in. */
+  /** Returns the network namespace in which the member runs. */
   public NetworkNamespace of(Member member) {
     return namespaces.get(
         hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
   }
 
-  /** Cuts a balancer's cable, or plugs it in again. */
+  /** Sets the balancer's bridge port up or down. */
   public void connected(NetworkNamespace balancer, boolean connected)
       throws IOException, InterruptedException {
     String port = "port" + (namespaces.indexOf(balancer) + 1);
     bridge.run("ip", "link", "set", port, connected ? "up" : "down");
   }
 
-  /** Pulls a member's cable. */
+  /** Disconnects the member from the network by setting its bridge port down. */
   public void isolate(Member member) throws IOException, InterruptedException {
     connected(of(member), false);
   }
 
-  /** Plugs a member's cable in. */
+  /** Reconnects an isolated member by setting its bridge port up. */
   public void join(Member member) throws IOException, InterruptedException {
     connected(of(member), true);
   }
 
-  /** From now on, what one member sends another is lost; the way back is as it was. */
+  /** Drops all packets from the sender to the receiver. The opposite direction is unaffected. */
   public void loseFrom(Member sender, Member receiver) throws IOException, InterruptedException {
     lost("-A", sender, receiver);
   }
@@ -130,9 +130,9 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /**
-   * A bad plug: a member's cable is out and in, again and again; returns when it is in for good.
+   * Takes the member's link down and up repeatedly, and returns with the link up.
    *
-   * @param each how long it is out, and how long in
+   * @param each the duration of each down phase and each up phase
    */
   public void flap(Member member, int times, Duration each)
       throws IOException, InterruptedException {

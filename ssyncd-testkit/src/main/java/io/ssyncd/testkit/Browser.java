@@ -21,18 +21,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A Chromium without a window, with one page: what that becomes when somebody looks at it and
- * presses keys. Spoken to by its DevTools protocol, over a pipe. Used by one thread.
+ * Drives one page in a headless Chromium, using the DevTools protocol over a pipe. Not thread-safe.
  */
 public final class Browser implements AutoCloseable {
-  /** Names a browser that is not on the path as {@code chromium}. */
+  /**
+   * Environment variable with the browser's path, for hosts where {@code chromium} is not on the
+   * PATH.
+   */
   private static final String SETTING = "SSYNCD_CHROMIUM";
 
   private static final Logger log = LoggerFactory.getLogger(Browser.class);
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-  /** Its pipe is of descriptors 3 and 4, which Java gives to no process. */
+  /**
+   * Chromium expects its DevTools pipe on file descriptors 3 and 4, which Java cannot pass to a
+   * child, so a shell redirects them.
+   */
   private static final String ON_PIPE = "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1";
 
   private final Process process;
@@ -42,9 +47,9 @@ public final class Browser implements AutoCloseable {
   private int calls;
 
   /**
-   * Starts one that nobody has used.
+   * Starts a browser with a fresh profile.
    *
-   * @param profiles where it keeps its files
+   * @param profiles the directory in which the profile is created
    */
   public Browser(Path profiles) throws IOException {
     List<String> command = new ArrayList<>(List.of("sh", "-c", ON_PIPE, "sh"));
@@ -62,7 +67,7 @@ public final class Browser implements AutoCloseable {
             "--remote-debugging-pipe",
             "--user-data-dir=" + Files.createTempDirectory(profiles, "browser")));
     if (System.getProperty("user.name").equals("root")) {
-      command.add("--no-sandbox"); // which is not for root
+      command.add("--no-sandbox"); // Chromium's sandbox does not work as root.
     }
     process = new ProcessBuilder(command).start();
     answers = new BufferedInputStream(process.getInputStream());
@@ -76,7 +81,7 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  /** Whether there is one here; notes in the log if not. */
+  /** Returns whether Chromium is installed, and logs a warning if it is not. */
   public static boolean installed() {
     boolean there = program().isPresent();
     if (!there) {
@@ -91,7 +96,7 @@ public final class Browser implements AutoCloseable {
         .or(() -> Command.find("chromium"));
   }
 
-  /** How large its window is, and whether its user likes dark pages. */
+  /** Sets the viewport size in pixels and the preferred colour scheme. */
   public void window(int width, int height, boolean dark) {
     JsonNode unused =
         call(
@@ -109,13 +114,13 @@ public final class Browser implements AutoCloseable {
     unused = call("Emulation.setEmulatedMedia", media);
   }
 
-  /** Goes to a page, and waits until a condition of JavaScript holds there. */
+  /** Navigates to the page and waits until the JavaScript condition is true. */
   public void open(URI page, String condition) {
     JsonNode unused = call("Page.navigate", with("url", page.toString()));
     await(condition);
   }
 
-  /** Waits until a condition of JavaScript holds. */
+  /** Waits until the JavaScript condition is true on the current page. */
   public void await(String condition) {
     Awaitility.await(condition)
         .pollInSameThread()
@@ -123,7 +128,7 @@ public final class Browser implements AutoCloseable {
         .until(() -> evaluate(condition).asBoolean());
   }
 
-  /** What an expression of JavaScript is on the page. */
+  /** Evaluates a JavaScript expression on the current page and returns its value. */
   public JsonNode evaluate(String expression) {
     return call("Runtime.evaluate", with("expression", expression).put("returnByValue", true))
         .path("result")
@@ -131,10 +136,10 @@ public final class Browser implements AutoCloseable {
   }
 
   /**
-   * The document as it is now, as markup without scripts and styles.
+   * Returns the page's current HTML without scripts and styles.
    *
-   * @throws AssertionError if the browser complained of the page, as of a script that fails or that
-   *     its policy forbids
+   * @throws AssertionError if the browser reported a page error, such as a script failure or a
+   *     content security policy violation
    */
   public String document() {
     String document = evaluate("document.documentElement.outerHTML").asText();
@@ -144,7 +149,7 @@ public final class Browser implements AutoCloseable {
     return document.replaceAll("(?s)<(script|style)>.*?</\\1>", "");
   }
 
-  /** Presses a key that writes nothing, as {@code Tab}. */
+  /** Presses and releases a non-printing key, such as {@code Tab}. */
   public void press(String key, int code) {
     for (String what : List.of("rawKeyDown", "keyUp")) {
       JsonNode unused =
@@ -157,12 +162,12 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  /** Writes a picture of the whole page, a PNG. */
+  /** Saves a PNG screenshot of the entire page. */
   public void picture(Path to) {
     picture(to, evaluate("document.documentElement.scrollHeight").asInt());
   }
 
-  /** Writes a PNG of the top of the page, down to a height in pixels. */
+  /** Saves a PNG screenshot of the top of the page, down to the given height in pixels. */
   public void picture(Path to, int height) {
     ObjectNode how = with("format", "png").put("captureBeyondViewport", true);
     how.putObject("clip")
@@ -219,7 +224,10 @@ public final class Browser implements AutoCloseable {
     return JSON.readTree(message.toByteArray());
   }
 
-  /** A daemon that does not answer is no fault of the page. */
+  /**
+   * Records script exceptions and console entries. Network errors are ignored, because an
+   * unreachable daemon is not a fault of the page.
+   */
   private void note(JsonNode event) {
     boolean wrong =
         switch (event.path("method").asText()) {

@@ -10,13 +10,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A balancer and its clients, each in a network namespace, with a cable between them; the balancer
- * tracks connections, as balancers do. Each client has an address, 10.214.1.1 and so on, and all
- * have one process that sends for them, so that a packet is on its way within a millisecond. Needs
- * root; see {@link NetworkNamespace#allowed}.
+ * A test network with one namespace for a balancer and one for its clients, joined by a veth pair.
+ * Connection tracking is enabled on the balancer. Clients have the addresses 10.214.1.1 and
+ * upwards. One long-running process sends for all of them, so a packet leaves within a millisecond.
+ * Requires root; see {@link NetworkNamespace#allowed}.
  */
 public final class ClientNetwork implements AutoCloseable {
-  /** The most clients. */
+  /** Maximum number of clients in the test network. */
   public static final int MOST_CLIENTS = 250;
 
   private static final String CLIENTS = "10.214.1.";
@@ -32,7 +32,7 @@ public final class ClientNetwork implements AutoCloseable {
     this.sender = sender;
   }
 
-  /** A balancer with so many clients. */
+  /** Creates a network with one balancer and the given number of clients. */
   public static ClientNetwork of(int count) throws IOException, InterruptedException {
     NetworkNamespace balancer = NetworkNamespace.create();
     NetworkNamespace clients = NetworkNamespace.create();
@@ -56,7 +56,8 @@ public final class ClientNetwork implements AutoCloseable {
     }
     ofBalancer.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= count; i++) {
-      // The kernel takes the source that the route names: a client for each destination.
+      // Each destination has a route with a different source address, so the destination selects
+      // the sending client.
       ofClients.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
     ip(balancer, ofBalancer);
@@ -88,17 +89,17 @@ public final class ClientNetwork implements AutoCloseable {
     }
   }
 
-  /** Where the balancer is; its tables are made there. */
+  /** Returns the balancer's network namespace, in which tests create their kernel tables. */
   public NetworkNamespace balancer() {
     return balancer;
   }
 
-  /** The address of client {@code number}, from 1 on. */
+  /** Returns the IP address of a client. Numbering starts at 1. */
   public static String client(int number) {
     return CLIENTS + number;
   }
 
-  /** A packet of that client goes to the balancer's discard port. */
+  /** Sends a UDP packet from the given client to the balancer's discard port. */
   public void packet(int number) {
     try {
       sender
@@ -111,9 +112,9 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /**
-   * The conntrack tool of the balancer's namespace, for a process outside of it.
+   * Writes a script that runs conntrack in the balancer's namespace, and returns its path.
    *
-   * @param directory where to make it
+   * @param directory the directory in which the script is created
    */
   public Path conntrack(Path directory) throws IOException {
     Path script = directory.resolve("conntrack-of-" + balancer.name());

@@ -6,9 +6,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Clients of one farm, steady and unknown before, at the Pounds of all members at once: each Pound
- * makes sessions, and those of followers are merged unless {@code http.adopt = never}. Used by one
- * thread.
+ * Sends a steady stream of new clients of one farm to the Pounds of all members. Every Pound
+ * creates sessions, and the followers' sessions are merged unless {@code http.adopt = never}. Not
+ * thread-safe.
  */
 public final class Clients {
   private static final int LONGER_THAN_ANY_TEST_SECONDS = 3600;
@@ -20,9 +20,9 @@ public final class Clients {
   private final Set<String> visited = new HashSet<>();
 
   /**
-   * Clients that do not come yet.
+   * Creates the traffic generator without starting it.
    *
-   * @param perSecond how many come to each Pound
+   * @param perSecond new clients per second at each Pound
    */
   public Clients(Cluster cluster, String farm, int perSecond) {
     this.cluster = cluster;
@@ -30,7 +30,10 @@ public final class Clients {
     this.perSecond = perSecond;
   }
 
-  /** They come to every Pound that runs, with keys that begin with {@link #at}. */
+  /**
+   * Starts traffic at every running Pound. The session keys start with the prefix that {@link #at}
+   * returns.
+   */
   public void come() {
     for (Member member : cluster.members()) {
       if (member.pound(farm).alive()) {
@@ -41,20 +44,21 @@ public final class Clients {
     }
   }
 
-  /** What the keys of those begin with who came to a member's Pound last. */
+  /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
   public String at(Member member) {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
-  /** All leave. */
+  /** Stops the traffic at all members. */
   public void leave() {
     cluster.members().forEach(this::leave);
   }
 
-  /** Those of one Pound leave, unless they have; nobody touches its sessions afterwards. */
+  /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void leave(Member member) {
     if (visited.remove(member.name()) && member.pound(farm).alive()) {
-      // Another rate ends the one before; this one is over after its first request.
+      // A new rate command cancels the previous one, and a duration of zero ends it after one
+      // request.
       rate(member, 10_000, 0, "last-of-" + at(member));
       member.pound(farm).command("wait");
     }

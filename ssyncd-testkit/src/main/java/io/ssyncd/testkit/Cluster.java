@@ -24,15 +24,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A cluster of daemon processes. Every wait that fails shows the status of all members and the ends
- * of their logs. Used by one thread, but for {@link #describeAll}.
+ * A test cluster of daemon processes. When a wait times out, the error shows each member's status
+ * and the end of its log. Not thread-safe, except for {@link #describeAll}.
  */
 public final class Cluster implements AutoCloseable {
-  /** How long a cluster may take to reach what is waited for; a busy machine is slow. */
+  /**
+   * Timeout for each wait on the cluster. It is generous because test machines may be overloaded.
+   */
   public static final Duration PATIENCE =
       Duration.ofSeconds(Long.getLong("ssyncd.patience.seconds", 90));
 
-  /** What a member's part of a description begins with. */
+  /** Prefix of each member's heading in the diagnostic output. */
   public static final String HEADLINE = "\n=== ";
 
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
@@ -95,8 +97,8 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Status and logs of every cluster of this JVM whose files are still there, closed or not: for a
-   * test that failed, which may have closed its cluster on the way out.
+   * Returns the status and logs of every cluster in this JVM whose files still exist. Closed
+   * clusters are included, because a failing test may already have closed its cluster.
    */
   public static String describeAll() {
     MADE.removeIf(cluster -> !cluster.filesExist());
@@ -107,12 +109,12 @@ public final class Cluster implements AutoCloseable {
     return members.stream().allMatch(member -> Files.exists(member.directory()));
   }
 
-  /** All members, in the order of the specification. */
+  /** Returns all members, in the order of the cluster specification. */
   public List<Member> members() {
     return members;
   }
 
-  /** The member of that name. */
+  /** Returns the member with the given name, or throws if there is none. */
   public Member member(String name) {
     return members.stream()
         .filter(member -> member.name().equals(name))
@@ -120,12 +122,12 @@ public final class Cluster implements AutoCloseable {
         .orElseThrow(() -> new IllegalArgumentException("no member " + name));
   }
 
-  /** Members whose daemons run and are not suspended. */
+  /** Returns the members whose daemons are running and not suspended. */
   public List<Member> running() {
     return members.stream().filter(Member::answers).toList();
   }
 
-  /** Starts a Pound of every configured farm on every member, where none runs. */
+  /** Starts the Pound of each configured farm on every member, unless it is already running. */
   public Cluster startPounds() {
     members.stream()
         .flatMap(member -> member.pounds().values().stream())
@@ -134,13 +136,13 @@ public final class Cluster implements AutoCloseable {
     return this;
   }
 
-  /** Starts every daemon that does not run; does not wait. */
+  /** Starts every daemon that is not running, without waiting for startup. */
   public Cluster start() {
     members.stream().filter(member -> !member.alive()).forEach(Member::start);
     return this;
   }
 
-  /** Starts the daemons of these; does not wait. */
+  /** Starts the daemons of the named members, without waiting for startup. */
   public Cluster start(String... names) {
     for (String name : names) {
       member(name).start();
@@ -148,23 +150,23 @@ public final class Cluster implements AutoCloseable {
     return this;
   }
 
-  /** Why hosts on this machine have no movable clocks, for a test that is skipped; or empty. */
+  /** Returns why this machine cannot simulate wall clock changes, or empty if it can. */
   public static Optional<String> noMovableClocks() {
     return MovableClock.missing();
   }
 
   /**
-   * Somebody sets the wall clock of a member's host, forward or back, while all its processes go
-   * on: the daemon and its Pounds. Of a cluster {@link ClusterSpec#movableClocks with such clocks}.
+   * Shifts the wall clock of a member's running daemon and Pounds forward or backward. Requires
+   * {@link ClusterSpec#movableClocks}.
    */
   public void clockJumps(Member member, Duration by) {
     member.clock().jump(by);
   }
 
   /**
-   * A daemon that was killed may have left its Pound deaf: it tells of no session until it is
-   * restarted. If by now all Pounds of a farm are, nobody could collect any more; then the victim's
-   * is restarted as well, as an operator would do, and that is logged.
+   * Restarts the killed member's Pound if none of the farm's Pounds sends session events any more.
+   * Killing a daemon can stop its Pound's events until that Pound restarts, and if all Pounds are
+   * affected no member can ingest sessions.
    */
   public void restartAPoundIfAllAreDeaf(Member victim) {
     victim
@@ -184,20 +186,20 @@ public final class Cluster implements AutoCloseable {
             });
   }
 
-  /** {@code kill -9} to every daemon. */
+  /** Sends SIGKILL to every running daemon. */
   public void killAll() {
     members.stream().filter(Member::alive).forEach(Member::kill);
   }
 
   /**
-   * Waits until one of those who run leads, writes are done and its sources report, and the others
-   * know it; returns it.
+   * Waits until all running members agree on a leader and that leader is in the state INGESTING.
+   * Returns the leader.
    */
   public Member awaitLeader() {
     return await("a leader that ingests, known to all", this::agreedLeader);
   }
 
-  /** The members that run and do not lead, once there is a leader. */
+  /** Waits for a leader and returns the other running members. */
   public List<Member> followers() {
     Member leader = awaitLeader();
     return running().stream().filter(member -> member != leader).toList();
@@ -221,17 +223,23 @@ public final class Cluster implements AutoCloseable {
         .findFirst();
   }
 
-  /** Waits until all that run stand at one index with equal counts and digests. */
+  /** Waits until all running members have the same applied index, record counts and digest. */
   public JsonNode awaitEqual() {
     return await("equal counts and digests at one index", () -> equal(statuses()));
   }
 
-  /** Waits until all that run are equal and hold so many sessions of a farm. */
+  /**
+   * Waits until all running members have identical state with the given number of sessions for the
+   * farm.
+   */
   public JsonNode awaitSessions(String farm, int count) {
     return awaitCount("http", farm, count);
   }
 
-  /** Waits until all that run are equal and hold so many records of a scope. */
+  /**
+   * Waits until all running members have identical state with the given number of records in one
+   * farm, table or map.
+   */
   public JsonNode awaitCount(String kind, String scope, int count) {
     return await(
         count + " records of " + kind + " " + scope + " in all equal tables",
@@ -250,21 +258,21 @@ public final class Cluster implements AutoCloseable {
     return all && different == 1 ? Optional.of(statuses.get(0)) : Optional.empty();
   }
 
-  /** The status of each member that runs and answers. */
+  /** Returns the status of each running member that responds. */
   public List<JsonNode> statuses() {
     return running().stream().flatMap(member -> member.status().stream()).toList();
   }
 
-  /** Waits for a condition on the cluster. */
+  /** Polls until the condition is true, or fails with diagnostics after the timeout. */
   public void awaitThat(String what, BooleanSupplier condition) {
     await(what, () -> condition.getAsBoolean() ? Optional.of(what) : Optional.empty());
   }
 
   /**
-   * Waits for something of the cluster; it is looked for every few milliseconds, but no more than
-   * half of the time: a look may start programs, and what is waited for needs the processor.
+   * Polls until the supplier returns a value. Polling takes at most about half of the time, because
+   * a poll may start programs and the daemons need the CPU.
    *
-   * @param what it is, for the message of the {@link AssertionError}
+   * @param what describes the awaited condition in the {@link AssertionError}
    */
   public <T> T await(String what, Supplier<Optional<T>> look) {
     AtomicLong tookNanos = new AtomicLong();
@@ -272,7 +280,7 @@ public final class Cluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = look.get();
-          // A look that waited for a daemon to start must not cost the rest of the patience.
+          // Cap the delay, so that one slow poll of a starting daemon does not use up the timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, PATIENCE.toNanos() / 30));
           return found;
         };
@@ -289,12 +297,12 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** The status of every member and the end of its log. */
+  /** Returns every member's status and the end of its log, for failure messages. */
   public String describe() {
     return members.stream().map(Member::describe).collect(Collectors.joining());
   }
 
-  /** Kills what still runs. */
+  /** Kills all daemons and Pounds that are still running. */
   @Override
   public void close() {
     members.forEach(Member::close);

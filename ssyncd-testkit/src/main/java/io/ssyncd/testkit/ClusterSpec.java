@@ -13,10 +13,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a test cluster is to look like; each call changes the specification and returns it. Without
- * any: members lb1, lb2 and lb3 on loopback, no farm, no kernel tables, no metrics, an election
- * timeout of a second (twice the product's, for machines that build beside the test), plain text,
- * and {@code durability = os}, which survives what tests do to processes and costs no syncs.
+ * Builder for a test cluster. By default it has the members lb1, lb2 and lb3 on loopback, and no
+ * farms, kernel tables, metrics or TLS. The election timeout is one second, twice the production
+ * default, to tolerate busy build machines. It uses {@code durability = os}, which survives killed
+ * processes and needs no fsync.
  */
 public final class ClusterSpec {
   final Path directory;
@@ -39,40 +39,47 @@ public final class ClusterSpec {
     this.directory = directory;
   }
 
-  /** A cluster whose files lie below {@code directory}, which should have a short path. */
+  /**
+   * Starts a specification for a cluster with its files in {@code directory}. Keep the path short,
+   * because Unix socket paths are limited in length.
+   */
   public static ClusterSpec in(Path directory) {
     return new ClusterSpec(directory);
   }
 
-  /** The members' names. */
+  /** Sets the names of the members. */
   public ClusterSpec members(String... members) {
     names = List.of(members);
     return this;
   }
 
-  /** A member that votes only. */
+  /** Makes the member a witness, which votes but never serves clients. */
   public ClusterSpec witness(String member) {
     witnesses.add(member);
     return this;
   }
 
-  /** Whom one member's configuration file names; all members if this was never called. */
+  /**
+   * Sets the members listed in one member's configuration file. By default all members are listed.
+   */
   public ClusterSpec knows(String member, String... members) {
     known.put(member, List.of(members));
     return this;
   }
 
-  /** Where the members live, in the order of their names; loopback addresses if never called. */
+  /**
+   * Sets the members' hosts, in the order of the member names. The default is loopback addresses.
+   */
   public ClusterSpec on(List<Host> places) {
     hosts = List.copyOf(places);
     return this;
   }
 
   /**
-   * A farm that every member's configuration names.
+   * Adds a Pound farm to every member's configuration.
    *
-   * @param spec see {@link Farm#ofSpec}: {@code 2x300,3x60/1x5} has two listeners, the first with a
-   *     service of 2 backends and TTL 300, and so on
+   * @param spec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2 backends
+   *     and a TTL of 300 s
    */
   public ClusterSpec farm(String name, String spec) {
     try {
@@ -82,80 +89,86 @@ public final class ClusterSpec {
     }
   }
 
-  /** The same of any make. */
+  /** Adds the given Pound farm to every member's configuration. */
   public ClusterSpec farm(Farm farm) {
     farms.put(farm.name(), farm);
     return this;
   }
 
-  /** Ingests the kernel's tables too. */
+  /** Enables replication of xt_recent tables, polled every 50 ms. */
   public ClusterSpec recent() {
     return line("recent.enabled = true").line("recent.interval = 50 ms");
   }
 
-  /** What operators have who state no election timeout. */
+  /** Uses the production default election timeout of 500 ms. */
   public ClusterSpec defaultElectionTimeout() {
     return electionTimeout(Duration.ofMillis(500));
   }
 
-  /** The election timeout; the heartbeat is a fifth of it. */
+  /** Sets the election timeout, and sets the heartbeat interval to a fifth of it. */
   public ClusterSpec electionTimeout(Duration timeout) {
     electionTimeout = timeout;
     heartbeat = timeout.dividedBy(5);
     return this;
   }
 
-  /** Members talk over TLS, with certificates that {@code ssyncd tls init} makes. */
+  /** Enables TLS between members, with certificates from {@code ssyncd tls init}. */
   public ClusterSpec tls() {
     tls = true;
     return this;
   }
 
   /**
-   * Every member's host has a wall clock that {@link Cluster#clockJumps} sets; see {@link
-   * Cluster#noMovableClocks}.
+   * Gives each member a wall clock that {@link Cluster#clockJumps} can shift. Check {@link
+   * Cluster#noMovableClocks} first.
    */
   public ClusterSpec movableClocks() {
     movableClocks = true;
     return this;
   }
 
-  /** The Pounds take as long as real ones for each session that is written to them. */
+  /** Makes each session write to a simulated Pound as slow as in the real Pound. */
   public ClusterSpec slowPounds() {
     slowPounds = true;
     return this;
   }
 
-  /** Followers' Pounds and kernels are left alone until somebody writes them. */
+  /**
+   * Disables standby sync, so that records are written to a member's Pound and kernel only when it
+   * is promoted.
+   */
   public ClusterSpec writtenOnPromotion() {
     return line("http.materialise = on-promotion").line("recent.materialise = on-promotion");
   }
 
-  /** A line such as {@code http.delete-hold = 1 s} at the end of every configuration file. */
+  /**
+   * Appends a setting, such as {@code http.delete-hold = 1 s}, to every member's configuration
+   * file.
+   */
   public ClusterSpec line(String line) {
     lines.add("ssyncd." + line);
     return this;
   }
 
-  /** A line at the end of one member's configuration file. */
+  /** Appends a setting to one member's configuration file. */
   public ClusterSpec lineOf(String member, String line) {
     linesOf.computeIfAbsent(member, unused -> new ArrayList<>()).add("ssyncd." + line);
     return this;
   }
 
-  /** Environment of the daemons, such as {@code SSYNCD_JAVA_OPTS}. */
+  /** Sets an environment variable, such as {@code SSYNCD_JAVA_OPTS}, for all daemons. */
   public ClusterSpec environment(String name, String value) {
     environment.put(name, value);
     return this;
   }
 
-  /** Environment of one member's daemon alone. */
+  /** Sets an environment variable for one member's daemon. */
   public ClusterSpec environmentOf(String member, String name, String value) {
     environmentOf.computeIfAbsent(member, unused -> new HashMap<>()).put(name, value);
     return this;
   }
 
-  /** Writes the configuration files; starts nothing. */
+  /** Writes the configuration files and returns the cluster without starting any process. */
   public Cluster build() {
     return Cluster.of(this);
   }

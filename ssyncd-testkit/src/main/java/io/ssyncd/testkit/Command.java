@@ -13,22 +13,25 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Runs a program to its end and keeps what it said. */
+/** Runs an external program to completion and captures its output. */
 public final class Command {
-  /** A program that takes longer is killed, and the test fails. */
+  /** A program that runs for longer than this is killed, and the test fails. */
   public static final Duration LIMIT = Duration.ofSeconds(60);
 
   private Command() {}
 
   /**
-   * What a program left.
+   * The exit code and output of a finished program.
    *
-   * @param exit its exit code
-   * @param out standard output; session keys are bytes, so each byte is one character
-   * @param err standard error, likewise
+   * @param exit the exit code
+   * @param out standard output, decoded as ISO-8859-1 because session keys are arbitrary bytes
+   * @param err standard error, decoded in the same way
    */
   public record Result(int exit, String out, String err) {
-    /** The result, or an {@link AssertionError} that shows it if the exit code is not 0. */
+    /**
+     * Returns this result if the exit code is 0. Otherwise throws an {@link AssertionError} with
+     * the output.
+     */
     public Result ok() {
       if (exit != 0) {
         throw new AssertionError("exit code " + exit + "\n" + out + err);
@@ -37,7 +40,7 @@ public final class Command {
     }
   }
 
-  /** Where a program is, as root's PATH or Debian has it. */
+  /** Searches for an executable on the PATH and in /usr/sbin and /sbin. */
   public static Optional<Path> find(String program) {
     String path = System.getenv().getOrDefault("PATH", "") + ":/usr/sbin:/sbin";
     return Arrays.stream(path.split(":"))
@@ -52,7 +55,7 @@ public final class Command {
   }
 
   /**
-   * Runs a program.
+   * Runs a program in the given directory.
    *
    * @throws AssertionError if it takes longer than {@link #LIMIT}
    */
@@ -60,7 +63,7 @@ public final class Command {
     return run(directory, command, LIMIT);
   }
 
-  /** The same, for a program that may take longer than others. */
+  /** Runs a program in the given directory, and fails if it exceeds the given timeout. */
   public static Result run(Path directory, List<String> command, Duration limit) {
     try {
       Process process = new ProcessBuilder(command).directory(directory.toFile()).start();

@@ -21,11 +21,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One request to a daemon's control socket, spoken here and not through {@code ssyncdctl}: for
- * polling, and for requests that the tool would not make.
+ * Sends one request directly to a daemon's control socket, bypassing {@code ssyncdctl}. Tests use
+ * it for polling and for requests that the tool would never send.
  */
 public final class ControlCall {
-  /** How long an answer is waited for: longer than the daemon waits for its cluster. */
+  /** Response timeout. It is longer than the daemon's own timeout for cluster operations. */
   public static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final int CHUNK_BYTES = 64 * 1024;
@@ -34,42 +34,43 @@ public final class ControlCall {
   private ControlCall() {}
 
   /**
-   * An answer.
+   * A response from the control socket.
    *
-   * @param exit the exit code that the daemon gives it
-   * @param items the lines before the last one
-   * @param result what the last line says; an empty object if it says an error
-   * @param error the error; null if there is none
+   * @param exit the exit code chosen by the daemon
+   * @param items the items streamed before the final line
+   * @param result the result in the final line; an empty object after an error
+   * @param error the error message, or null on success
    */
   public record Reply(int exit, List<JsonNode> items, JsonNode result, @Nullable String error) {}
 
-  /** A request that says only its verb; add to it what the verb needs. */
+  /** Returns a request that contains only the command name. The caller adds the arguments. */
   public static ObjectNode request(String verb) {
     return JsonNodeFactory.instance.objectNode().put("verb", verb);
   }
 
   /**
-   * Asks.
+   * Sends a request and returns the response.
    *
-   * @throws IOException if nobody listens, or the answer is not whole within {@link #PATIENCE}
+   * @throws IOException if the connection fails or the response is incomplete after {@link
+   *     #PATIENCE}
    */
   public static Reply ask(Path socket, ObjectNode request) throws IOException {
     return ask(socket, request, PATIENCE);
   }
 
   /**
-   * Asks a daemon that may stand still.
+   * Sends a request with a custom timeout, for a daemon that may be hung.
    *
-   * @throws IOException if nobody listens, or the answer is not whole within {@code patience}
+   * @throws IOException if the connection fails or the response is not complete in time
    */
   public static Reply ask(Path socket, ObjectNode request, Duration patience) throws IOException {
     return parse(raw(socket, (request + "\n").getBytes(StandardCharsets.UTF_8), patience));
   }
 
   /**
-   * Sends bytes as they are and returns all that comes back until the daemon closes.
+   * Sends raw bytes and returns everything received until the daemon closes the connection.
    *
-   * @throws IOException if nobody listens, or the daemon does not close in time
+   * @throws IOException if the connection fails or is not closed in time
    */
   public static byte[] raw(Path socket, byte[] request, Duration patience) throws IOException {
     long deadline = System.nanoTime() + patience.toNanos();
@@ -102,7 +103,11 @@ public final class ControlCall {
     }
   }
 
-  /** How much was read; -1 at the end, which comes as an error if not all we sent was read. */
+  /**
+   * Reads or writes once, and returns the number of bytes read, or -1 at end of stream. A reset
+   * after a response also counts as the end, because the daemon may close without reading the
+   * entire request.
+   */
   private static int exchange(
       SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean answered) throws IOException {
     try {

@@ -12,14 +12,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A daemon as a process, started through {@code bin/ssyncd} of the distribution. Its pid is that of
- * the JVM: the script, and {@code ip netns exec} before it, replace themselves. What it writes is
- * appended to a log file. A daemon that a test leaves behind dies with the test's JVM.
+ * A daemon process started through the distribution's {@code bin/ssyncd}. Its pid is the JVM's,
+ * because the script and {@code ip netns exec} both use exec. Its output is appended to a log file.
+ * A shutdown hook kills the daemon if the test leaves it running.
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 public final class DaemonProcess implements AutoCloseable {
-  /** How long an end that was asked for is waited for. */
+  /** How long to wait for the daemon to exit. */
   public static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private final Process process;
@@ -34,19 +34,19 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   /**
-   * Starts a daemon; does not wait for it to do anything.
+   * Starts a daemon without waiting for it to become ready.
    *
-   * @param before words before the command, such as {@code ip netns exec NAME}
-   * @param config its configuration file
-   * @param environment added to the environment of this process
-   * @param log the file that its output is appended to
+   * @param before a command prefix, such as {@code ip netns exec NAME}
+   * @param config the configuration file
+   * @param environment variables added to this process's environment
+   * @param log the file to which the output is appended
    */
   public static DaemonProcess start(
       List<String> before, Path config, Map<String, String> environment, Path log) {
     return start(Distribution.built(), before, config, environment, log);
   }
 
-  /** Starts the daemon of another distribution than that of this build. */
+  /** Starts a daemon from the given distribution, such as an older release. */
   public static DaemonProcess start(
       Distribution from,
       List<String> before,
@@ -70,42 +70,40 @@ public final class DaemonProcess implements AutoCloseable {
     }
   }
 
-  /** The process id. */
   public long pid() {
     return process.pid();
   }
 
-  /** Whether the process runs. */
   public boolean alive() {
     return process.isAlive();
   }
 
-  /** {@code kill -9}; returns when it is dead. */
+  /** Sends SIGKILL and waits for the process to exit. */
   public void kill() {
     process.destroyForcibly();
     awaitExit();
   }
 
-  /** Tells it to end (SIGTERM) and waits; returns the exit code. */
+  /** Sends SIGTERM, waits for the process to exit, and returns the exit code. */
   public int terminate() {
     process.destroy();
     return awaitExit();
   }
 
-  /** Stops it in its tracks (SIGSTOP), as a host that hangs. */
+  /** Suspends the process with SIGSTOP, to simulate a hung host. */
   public void suspend() {
     signal("STOP");
   }
 
-  /** Lets it go on (SIGCONT). */
+  /** Resumes the process with SIGCONT. */
   public void resume() {
     signal("CONT");
   }
 
   /**
-   * Waits for its end.
+   * Waits for the process to exit.
    *
-   * @return the exit code; 128 and the signal's number if a signal ended it
+   * @return the exit code, or 128 plus the signal number if a signal killed it
    */
   public int awaitExit() {
     try {
@@ -119,12 +117,12 @@ public final class DaemonProcess implements AutoCloseable {
     }
   }
 
-  /** Resident memory now (VmRSS), in kB. */
+  /** Returns the current resident memory (VmRSS), in kB. */
   public long residentKb() {
     return statusKb("VmRSS:");
   }
 
-  /** The most that was ever resident (VmHWM), in kB. */
+  /** Returns the peak resident memory (VmHWM), in kB. */
   public long peakResidentKb() {
     return statusKb("VmHWM:");
   }
@@ -142,12 +140,14 @@ public final class DaemonProcess implements AutoCloseable {
     throw new IllegalStateException("/proc/" + pid() + "/status has no " + field);
   }
 
-  /** All that it, and those before it with the same file, wrote. */
+  /**
+   * Returns the entire log file, including the output of earlier daemons that used the same file.
+   */
   public String output() {
     return read(log);
   }
 
-  /** The last lines of its log, under a headline. */
+  /** Returns the last lines of the daemon's log, preceded by the file name. */
   public String tail(int lines) {
     return tail(log, lines);
   }
@@ -172,7 +172,7 @@ public final class DaemonProcess implements AutoCloseable {
     Command.run(List.of("kill", "-" + name, Long.toString(pid()))).ok();
   }
 
-  /** Kills it if it still runs. */
+  /** Kills the daemon if it is still running. */
   @Override
   public void close() {
     if (alive()) {
@@ -181,7 +181,7 @@ public final class DaemonProcess implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(onShutdown);
     } catch (IllegalStateException e) {
-      // The JVM is ending: the hook runs, and finds nothing to do.
+      // The JVM is already shutting down. The hook is harmless because the daemon has exited.
       return;
     }
   }

@@ -11,20 +11,21 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * A host with an empty file system that has snapshots: btrfs on a loop device, or the pool {@value
- * #POOL} of a zfs-fuse of its own. It is mounted in a namespace, whose holder clears up when its
- * input ends: so also when this JVM is killed. Needs root, see {@link #missing}.
+ * A simulated host with an empty file system that supports snapshots: btrfs on a loop device, or
+ * the pool {@value #POOL} in a private zfs-fuse. A shell process holds the mount namespace and
+ * cleans up when its standard input closes, even if this JVM is killed. Requires root; see {@link
+ * #missing}.
  */
 public final class DataHost implements AutoCloseable {
-  /** The pool of every host with ZFS. */
+  /** Name of the ZFS pool on every simulated host. */
   public static final String POOL = "tank";
 
   private static final long BYTES = 512L << 20;
   private static final String PATH = "/usr/sbin:/sbin:" + System.getenv("PATH");
 
   /**
-   * The kernel frees a loop device of {@code -o loop} with its last mount. With discards, a disk
-   * that was full would stay so for half a minute after it was emptied.
+   * The kernel releases a {@code -o loop} device on its last unmount. Discards are disabled because
+   * they keep a full disk full for half a minute after files are deleted.
    */
   private static final String MOUNT_BTRFS =
       """
@@ -40,7 +41,10 @@ public final class DataHost implements AutoCloseable {
    */
   private static final String BTRFS_IMAGE = "btrfstune -f -u \"$disk\" >&2\n" + MOUNT_BTRFS;
 
-  /** Its socket, its lock and its list of pools have fixed places. */
+  /**
+   * Script that starts zfs-fuse. It mounts a private /run and /var/lib because the socket, lock and
+   * pool list of zfs-fuse have fixed paths.
+   */
   private static final String ZFS =
       """
       mount -t tmpfs own /run
@@ -73,7 +77,7 @@ public final class DataHost implements AutoCloseable {
     this.mount = mount;
   }
 
-  /** Why this machine can have no such hosts, for a test that is skipped; or empty. */
+  /** Returns why this machine cannot run the btrfs and ZFS tests, or empty if it can. */
   public static Optional<String> missing() {
     if (!NetworkNamespace.allowed()) {
       return Optional.of("mounting needs root");
@@ -89,17 +93,22 @@ public final class DataHost implements AutoCloseable {
         .map(what -> "there is no " + what + ": see scripts/install-packages long-tests");
   }
 
-  /** One with 512 MiB of btrfs; {@code dir} is for it alone, and is made if it is not there. */
+  /**
+   * Creates a host with 512 MiB of btrfs. The directory is created if necessary and must not be
+   * shared.
+   */
   public static DataHost btrfs(Path dir) {
     return btrfs(dir, BYTES);
   }
 
-  /** The same of another size, at least 128 MiB. Only what is written takes room. */
+  /**
+   * Creates a host with a btrfs file system of the given size, at least 128 MiB, in a sparse file.
+   */
   public static DataHost btrfs(Path dir, long bytes) {
     return start(dir.toAbsolutePath(), bytes, BTRFS);
   }
 
-  /** A host with a copy of an image that {@link #saveBtrfsImage} wrote. */
+  /** Creates a host from a copy of a disk image that {@link #saveBtrfsImage} wrote. */
   public static DataHost btrfsFrom(Path dir, Path image) {
     try {
       copySparse(image, Files.createDirectories(dir).resolve("disk"));
@@ -122,12 +131,15 @@ public final class DataHost implements AutoCloseable {
     Command.run(List.of("cp", "--sparse=always", from.toString(), to.toString())).ok();
   }
 
-  /** One with 512 MiB of ZFS; {@code dir} is for it alone, and is made if it is not there. */
+  /**
+   * Creates a host with 512 MiB of ZFS. The directory is created if necessary and must not be
+   * shared.
+   */
   public static DataHost zfs(Path dir) {
     return zfs(dir, BYTES);
   }
 
-  /** The same of another size, at least 128 MiB. Only what is written takes room. */
+  /** Creates a host with a ZFS pool of the given size, at least 128 MiB, in a sparse file. */
   public static DataHost zfs(Path dir, long bytes) {
     return start(dir.toAbsolutePath(), bytes, ZFS);
   }
@@ -152,27 +164,35 @@ public final class DataHost implements AutoCloseable {
     }
   }
 
-  /** Words before a command that is to run there and finds {@code zfs} and {@code btrfs}. */
+  /**
+   * Returns the prefix that runs a command in this host's mount namespace, with {@code zfs} and
+   * {@code btrfs} on the PATH.
+   */
   public List<String> before() {
     return List.of("nsenter", "-t", Long.toString(holder.pid()), "-m", "--", "env", "PATH=" + PATH);
   }
 
-  /** Where the file system is, as the host sees it. */
+  /** Returns the file system's mount point inside the host's mount namespace. */
   public Path mount() {
     return mount;
   }
 
-  /** Where this process finds what the host has at an absolute path. */
+  /**
+   * Converts an absolute path in the host's mount namespace to a path that this process can open.
+   */
   public Path seen(Path inside) {
     return Path.of("/proc/" + holder.pid() + "/root", inside.toString());
   }
 
-  /** Runs a program there. */
+  /** Runs a program in the host's mount namespace. */
   public Command.Result run(String... command) {
     return Command.run(Stream.concat(before().stream(), Stream.of(command)).toList());
   }
 
-  /** Drops the file system. Who started programs there ends them first. */
+  /**
+   * Unmounts and deletes the file system. The caller must first stop any programs that it started
+   * on this host.
+   */
   @Override
   public void close() {
     try {

@@ -4,15 +4,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What a build leaves for operators, and what system tests therefore start.
+ * An unpacked ssyncd distribution, whose programs the system tests run.
  *
- * @param home the directory with {@code bin} and {@code lib}
+ * @param home the directory that contains {@code bin} and {@code lib}
  */
 public record Distribution(Path home) {
-  /** The system property that names the directory; the build sets it. */
+  /** System property with the distribution's directory. The Maven build sets it. */
   public static final String PROPERTY = "ssyncd.distribution";
 
-  /** The distribution of this build. */
+  /** Returns the distribution that the current build produced. */
   public static Distribution built() {
     String home = System.getProperty(PROPERTY);
     if (home == null) {
@@ -22,7 +22,7 @@ public record Distribution(Path home) {
     return in(Path.of(home));
   }
 
-  /** The distribution in a directory. */
+  /** Returns the distribution in the directory, after checking that its programs exist. */
   public static Distribution in(Path home) {
     Distribution found = new Distribution(home.toAbsolutePath());
     if (!Files.isExecutable(found.ssyncd()) || !Files.isExecutable(found.ssyncdctl())) {
@@ -31,12 +31,12 @@ public record Distribution(Path home) {
     return found;
   }
 
-  /** The daemon. */
+  /** Returns the path of the daemon's start script. */
   public Path ssyncd() {
     return home.resolve("bin/ssyncd");
   }
 
-  /** The operator's tool. */
+  /** Returns the path of the command-line tool. */
   public Path ssyncdctl() {
     return home.resolve("bin/ssyncdctl");
   }

@@ -13,30 +13,30 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A change of a farm's pound.cfg, as operators make them, after which every client has to reach the
- * backend that it had, as long as that is there.
+ * A test case in which an operator edits a farm's pound.cfg. Afterwards every client must still
+ * reach its previous backend, if that backend still exists.
  *
- * @param name of the case, and of its farm
- * @param before what all balancers serve at first
- * @param after what the changed file says
- * @param restarted whose Pounds are started anew once the changed file is on all balancers
+ * @param name the name of the test case and its farm
+ * @param before the initial configuration of all balancers
+ * @param after the edited configuration
+ * @param restarted which Pounds are restarted once all balancers have the edited file
  */
 public record FarmChange(String name, Farm before, Farm after, Restarted restarted) {
-  /** Whose Pounds read the changed file before the failover. */
+  /** Selects which Pounds are restarted with the edited pound.cfg before the failover. */
   public enum Restarted {
-    /** The file is not touched either. */
+    /** No Pound is restarted, and the file is not rewritten. */
     UNTOUCHED,
     NOBODY,
     STANDBYS,
     LEADER,
     ALL;
 
-    /** Whether the leader's does. */
+    /** Returns whether the leader's Pound is restarted. */
     public boolean leader() {
       return this == LEADER || this == ALL;
     }
 
-    /** Whether the others' do. */
+    /** Returns whether the standbys' Pounds are restarted. */
     public boolean standbys() {
       return this == STANDBYS || this == ALL;
     }
@@ -49,8 +49,8 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * Of a global service's backends. Pound tells of their sessions as of backend 0 of the first
-   * service: where they had its address, nobody could tell whose a session is.
+   * First host number for the backends of a global service. Pound reports their sessions as backend
+   * 0 of the first service, so only a different address distinguishes them.
    */
   private static final int OTHER_HOST = 21;
 
@@ -58,21 +58,23 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
   private static final int OF_A_GLOBAL_SERVICE = 70;
 
   /**
-   * All changes; each farm has one listener, with a service for each way to keep a session.
+   * Returns all test cases. Each farm has one listener, with a service for each session type under
+   * test.
    *
-   * @param address where Pound listens
-   * @param firstPort of the first farm; the others follow
-   * @param backends what the backends' addresses begin with, such as {@code 10.213.0.}
+   * @param address the address on which Pound listens
+   * @param firstPort the first farm's port; later farms use consecutive ports
+   * @param backends the prefix of the backend addresses, such as {@code 10.213.0.}
    */
   public static List<FarmChange> all(String address, int firstPort, String backends) {
     return new Cases(address, firstPort, backends).all;
   }
 
   /**
-   * Whether a client who reached that backend must reach it afterwards.
+   * Returns whether the backend still exists after the change, so that its clients must still reach
+   * it.
    *
-   * @param path of the service
-   * @param backend its {@linkplain #name name}
+   * @param path the service's URL path
+   * @param backend the backend's {@linkplain #name address and port}
    */
   public boolean keeps(String path, String backend) {
     return after.listeners().stream()
@@ -82,7 +84,7 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
         .anyMatch(now -> name(now).equals(backend));
   }
 
-  /** All backends of a farm. */
+  /** Returns the backends of all of the farm's services, including global services. */
   public static Set<Backend> backends(Farm farm) {
     return Stream.concat(
             farm.listeners().stream().flatMap(listener -> listener.services().stream()),
@@ -91,7 +93,10 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
         .collect(Collectors.toSet());
   }
 
-  /** What a backend calls itself. */
+  /**
+   * Returns a backend's {@code address:port}, which its test server also sends as the response
+   * body.
+   */
   public static String name(Backend backend) {
     return backend.content() + ":" + backend.port();
   }
@@ -151,9 +156,9 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
     }
 
     /**
-     * A service for each type.
+     * Returns one service for each session type under test.
      *
-     * @param apart 1: each backend has an address of its own; 0: they differ by their ports alone
+     * @param apart 1 gives each backend its own address; 0 makes backends differ only by port
      */
     private List<Service> services(int apart) {
       return List.of(

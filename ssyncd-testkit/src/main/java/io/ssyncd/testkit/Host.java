@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Where a member of a test cluster lives.
+ * The host on which a member of a test cluster runs.
  *
- * @param address the address its log listens at
- * @param before words before every command that is to run there, such as {@code ip netns exec NAME}
+ * @param address the IP address on which the member listens for Raft traffic
+ * @param before the prefix that runs a command on this host, such as {@code ip netns exec NAME}
  */
 public record Host(String address, List<String> before) {
-  /** The port of every member's log: addresses differ, so ports need not. */
+  /** The Raft port. All members can use the same port because their addresses differ. */
   public static final int PORT = 7777;
 
   private static final int TRIES = 100;
@@ -25,10 +25,10 @@ public record Host(String address, List<String> before) {
   }
 
   /**
-   * Hosts on this machine's loopback network, each with an address of its own that nobody else
-   * uses: no port has to be guessed, and what listens on all addresses is found out.
+   * Returns hosts with distinct, unused loopback addresses. This avoids guessing free ports, and
+   * exposes code that wrongly binds to all addresses.
    *
-   * @param count at most 250
+   * @param count the number of hosts, at most 250
    */
   public static List<Host> onLoopback(int count) {
     ThreadLocalRandom random = ThreadLocalRandom.current();
@@ -54,7 +54,7 @@ public record Host(String address, List<String> before) {
     }
   }
 
-  /** The words of a command that is to run there. */
+  /** Returns the command line that runs the given command on this host. */
   public List<String> command(String... words) {
     List<String> command = new ArrayList<>(before);
     command.addAll(List.of(words));

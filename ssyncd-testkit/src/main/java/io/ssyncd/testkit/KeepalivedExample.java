@@ -9,30 +9,30 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.stream.Stream;
 
 /**
- * An example under deploy/keepalived as the members of a cluster need it that share one machine: it
- * says the same but for names, addresses and paths.
+ * Adapts an example configuration from deploy/keepalived for members that share one test machine,
+ * by changing names, addresses and paths.
  */
 public final class KeepalivedExample {
-  /** The virtual address, of the {@link BalancerNetwork}. */
+  /** The VIP, which is an address in the {@link BalancerNetwork}. */
   public static final String VIP = BalancerNetwork.PREFIX + "100";
 
-  /** The priority that the example has. */
+  /** The VRRP priority in the unmodified example file. */
   public static final int HIGHEST = 103;
 
   /**
-   * In a container whose root has not {@code CAP_SYS_RESOURCE} a reload leaves keepalived with real
-   * time and a limit of nothing, and the kernel kills it.
+   * Whether keepalived may use real-time scheduling. Without {@code CAP_SYS_RESOURCE}, a reload
+   * leaves it with a real-time CPU limit of zero, and the kernel kills it.
    */
   private static final boolean REAL_TIME = mayRaiseLimits();
 
   private final String example;
 
-  /** Of the file's text. */
+  /** Creates an adapter from the text of an example keepalived.conf. */
   public KeepalivedExample(String text) {
     example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
   }
 
-  /** The example's text, without the real-time settings if this host cannot grant them. */
+  /** Returns the example's text, without the real-time settings if this host cannot grant them. */
   public String text() {
     return example;
   }
@@ -48,7 +48,10 @@ public final class KeepalivedExample {
     }
   }
 
-  /** Has the daemons of a cluster, whose members are named already, watch the address. */
+  /**
+   * Configures the daemons to monitor the VIP and read keepalived's notify FIFO. Set the member
+   * names first.
+   */
   public static void watchedBy(ClusterSpec spec) throws IOException {
     spec.line("promotion.vip = [\"" + VIP + "\"]");
     for (String name : spec.names) {
@@ -59,19 +62,24 @@ public final class KeepalivedExample {
   }
 
   /**
-   * On one machine all daemons have the name that the example tracks them by; by their programs
-   * they can be told apart.
+   * Creates a symlink to the Java home. All daemons on one machine have the same process name, so
+   * keepalived must distinguish them by executable path.
    */
   private static Path javaOfItsOwn(Path link) throws IOException {
     return Files.createSymbolicLink(link, Path.of(System.getProperty("java.home")));
   }
 
-  /** The program that a member's Pound has to be where the example tracks that by its name. */
+  /**
+   * Returns a member-specific Java executable for the Pound simulator, so that keepalived can track
+   * that process.
+   */
   public static Path programOfPound(Member member) throws IOException {
     return javaOfItsOwn(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
-  /** Where keepalived tells a member's daemon what it does. */
+  /**
+   * Returns the FIFO through which keepalived reports VRRP state changes to the member's daemon.
+   */
   public static Path fifo(Member member) {
     return fifo(member.directory());
   }
@@ -80,7 +88,7 @@ public final class KeepalivedExample {
     return directory.resolve("keepalived.fifo");
   }
 
-  /** What a member's keepalived.conf says. */
+  /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
   public String of(Member member, int priority) {
     Path directory = member.directory();
     String text = replaced(example, "router_id lb1", "router_id " + member.name());
@@ -111,8 +119,8 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Installs the distribution's {@code ssyncd-alive} in a directory, as an operator does in
-   * /etc/keepalived, and returns the configuration that runs it from there.
+   * Copies the distribution's {@code ssyncd-alive} check script into the directory, and returns the
+   * keepalived configuration changed to run that copy.
    */
   public static String withHeartbeatCheck(String example, Path directory) {
     String installed = "script \"/etc/keepalived/ssyncd-alive ";

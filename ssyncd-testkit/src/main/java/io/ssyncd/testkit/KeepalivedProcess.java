@@ -13,9 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A real keepalived, its VRRP part alone, that works in a balancer's network namespace. It is
- * started from this process's own namespace, for its process tracking sees nothing else. Used by
- * one thread.
+ * Runs a real keepalived, with VRRP only, for a balancer's network namespace. It is launched from
+ * this process's namespace, because its process tracking works only there. Not thread-safe.
  */
 public final class KeepalivedProcess implements AutoCloseable {
   private static final int END_SECONDS = 20;
@@ -28,9 +27,9 @@ public final class KeepalivedProcess implements AutoCloseable {
   private @Nullable Process process;
 
   /**
-   * One that does not run yet.
+   * Creates the wrapper without starting keepalived.
    *
-   * @param directory where its files lie
+   * @param directory the directory for the configuration, pid and log files
    */
   public KeepalivedProcess(NetworkNamespace namespace, Path directory) {
     this.namespace = namespace;
@@ -41,7 +40,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     return Command.find("keepalived");
   }
 
-  /** Whether there is a keepalived; says so if not. */
+  /** Returns whether keepalived is installed, and logs a warning if it is not. */
   public static boolean installed() {
     boolean there = program().isPresent();
     if (!there) {
@@ -51,9 +50,9 @@ public final class KeepalivedProcess implements AutoCloseable {
   }
 
   /**
-   * Has keepalived look at a file in that namespace, whose interfaces it may name.
+   * Runs {@code keepalived --config-test} in the namespace whose interfaces the file refers to.
    *
-   * @throws IOException if it finds anything wrong, such as a word that it does not know
+   * @throws IOException if keepalived finds an error, such as an unknown keyword
    */
   public static void check(NetworkNamespace namespace, Path file)
       throws IOException, InterruptedException {
@@ -65,11 +64,11 @@ public final class KeepalivedProcess implements AutoCloseable {
             "--use-file=" + file.toAbsolutePath());
   }
 
-  /** Its configuration for the next start or {@link #reload}. */
+  /** Writes the configuration that keepalived reads on the next start or {@link #reload}. */
   public KeepalivedProcess configure(String text) {
     try {
       Files.createDirectories(directory);
-      // A keyword of the file's top level; the example is for a host of its own.
+      // Prepend the top-level net_namespace keyword, because the example assumes a dedicated host.
       Files.writeString(config(), "net_namespace " + namespace.name() + "\n" + text);
       return this;
     } catch (IOException e) {
@@ -77,7 +76,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     }
   }
 
-  /** Starts it; does not wait for it to do anything. */
+  /** Starts keepalived without waiting for it to become ready. */
   public KeepalivedProcess start() {
     if (process != null && process.isAlive()) {
       throw new IllegalStateException("keepalived runs in " + namespace.name());
@@ -93,8 +92,8 @@ public final class KeepalivedProcess implements AutoCloseable {
             "--pid=" + directory.resolve(PID),
             "--vrrp_pid=" + directory.resolve(VRRP_PID));
     try {
-      // What kill -9 leaves: keepalived would not start if anybody has got that pid by now. A boot
-      // empties /run.
+      // Delete pid files left by kill -9, as a reboot would. keepalived refuses to start if another
+      // process has reused the pid.
       Files.deleteIfExists(directory.resolve(PID));
       Files.deleteIfExists(directory.resolve(VRRP_PID));
       process =
@@ -109,12 +108,12 @@ public final class KeepalivedProcess implements AutoCloseable {
     }
   }
 
-  /** Has it read its configuration again (SIGHUP). */
+  /** Makes keepalived reload its configuration (SIGHUP). */
   public void reload() {
     Command.run(List.of("kill", "-HUP", Long.toString(running().pid()))).ok();
   }
 
-  /** Its own process id and its child's; not those of checks, which come and go. */
+  /** Returns the pids of keepalived and its VRRP child, excluding short-lived check scripts. */
   public List<Long> pids() {
     ProcessHandle parent = running().toHandle();
     return Stream.concat(Stream.of(parent), parent.children())
@@ -124,26 +123,25 @@ public final class KeepalivedProcess implements AutoCloseable {
   }
 
   /**
-   * {@code kill -9} to it and to its child, if they run: the address stays where it was. Returns
-   * when it is dead.
+   * Sends SIGKILL to keepalived and its children, and waits for it to exit. The VIP stays assigned.
    */
   public void kill() {
     Process parent = running();
-    // The parent first: it would start another child.
+    // Kill the parent first, because it would otherwise restart the child.
     List<ProcessHandle> children = parent.descendants().toList();
     parent.destroyForcibly();
     children.forEach(ProcessHandle::destroyForcibly);
     awaitEnd(parent);
   }
 
-  /** Tells it to end (SIGTERM): it takes the address away. */
+  /** Stops keepalived with SIGTERM, which makes it release the VIP. */
   public void stop() {
     Process parent = running();
     parent.destroy();
     awaitEnd(parent);
   }
 
-  /** What it said, over all its lives. */
+  /** Returns keepalived's log output across all restarts. */
   public String said() {
     try {
       return Files.exists(output()) ? Files.readString(output()) : "";

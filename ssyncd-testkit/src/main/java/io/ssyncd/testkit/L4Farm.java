@@ -11,13 +11,13 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What is around balancers that forward packets by rules of their kernels: clients before them, two
- * backends behind them, each in a network namespace, and a virtual address that moves. Addresses
- * are those of deploy/examples/nftables-farm.nft. Needs root; see {@link NetworkNamespace#allowed}.
- * Used by one thread.
+ * A test network around layer 4 balancers that forward packets with kernel rules. It provides a
+ * client namespace, a namespace with two backends, and a movable VIP. The addresses match
+ * deploy/examples/nftables-farm.nft. Requires root; see {@link NetworkNamespace#allowed}. Not
+ * thread-safe.
  */
 public final class L4Farm implements AutoCloseable {
-  /** Where clients come from: a network for each family, all of it the clients' host. */
+  /** The IPv4 and IPv6 client subnets. All of their addresses are local to the client namespace. */
   private static final String CLIENTS4 = "10.9.0.0/16";
 
   private static final String CLIENTS6 = "2001:db8:9::/64";
@@ -40,7 +40,10 @@ public final class L4Farm implements AutoCloseable {
     return made;
   }
 
-  /** A farm around these balancers: clients have no way to it yet. */
+  /**
+   * Creates the clients and backends and connects them to the balancers. No balancer has the VIP
+   * yet.
+   */
   public static L4Farm around(List<NetworkNamespace> balancers)
       throws IOException, InterruptedException {
     L4Farm farm = new L4Farm();
@@ -62,7 +65,7 @@ public final class L4Farm implements AutoCloseable {
     for (String network : List.of(CLIENTS4, CLIENTS6)) {
       clients.run("ip", "route", "add", "local", network, "dev", "lo");
     }
-    // A route is enough of an address for IPv4 alone.
+    // A local route lets sockets bind to IPv4 addresses, but IPv6 also needs this sysctl.
     clients.run("sysctl", "-qw", "net.ipv6.ip_nonlocal_bind=1");
     NetworkNamespace backends = host();
     wire(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");
@@ -88,7 +91,9 @@ public final class L4Farm implements AutoCloseable {
     }
   }
 
-  /** A cable to that bridge, with an interface of its name. */
+  /**
+   * Connects the host to a bridge with a veth pair. The host's interface is named after the bridge.
+   */
   private void wire(NetworkNamespace host, String bridge, String... addresses)
       throws IOException, InterruptedException {
     String port = bridge + host.name().replaceFirst(".*-", "");
@@ -105,31 +110,33 @@ public final class L4Farm implements AutoCloseable {
       throws IOException, InterruptedException {
     List<String> command = new ArrayList<>(List.of("ip", "addr", change, address, "dev", device));
     if (address.contains(":") && change.equals("add")) {
-      command.add("nodad"); // an address that is looked for others first cannot be used at once
+      command.add(
+          "nodad"); // Skip duplicate address detection, so that the IPv6 address is usable
+                    // immediately.
     }
     host.run(command.toArray(String[]::new));
   }
 
-  /** Loads rules of nftables on a balancer. */
+  /** Loads an nftables rule file in the balancer's namespace. */
   public static void load(NetworkNamespace balancer, Path rules)
       throws IOException, InterruptedException {
     balancer.run("nft", "-f", rules.toAbsolutePath().toString());
   }
 
-  /** The virtual address comes to a balancer, and clients learn of it. */
+  /** Adds the VIP to the balancer and flushes the clients' neighbour cache. */
   public void addressComesTo(NetworkNamespace balancer) throws IOException, InterruptedException {
     address(balancer, "add", VIP4 + "/32", "front");
     address(balancer, "add", VIP6 + "/128", "front");
     clients.run("ip", "neigh", "flush", "all");
   }
 
-  /** The virtual address leaves a balancer. */
+  /** Removes the VIP from the balancer. */
   public void addressLeaves(NetworkNamespace balancer) throws IOException, InterruptedException {
     address(balancer, "del", VIP4 + "/32", "front");
     address(balancer, "del", VIP6 + "/128", "front");
   }
 
-  /** Addresses of clients, those of IPv4 first. */
+  /** Returns the given numbers of IPv4 and IPv6 client addresses, IPv4 first. */
   public static List<String> clients(int v4, int v6) {
     List<String> clients = new ArrayList<>();
     for (int i = 0; i < v4; i++) {
@@ -142,9 +149,9 @@ public final class L4Farm implements AutoCloseable {
   }
 
   /**
-   * Each client asks the virtual address, one after the other.
+   * Connects to the VIP from each client address in turn.
    *
-   * @return the last part of the address of the backend that answered, by client
+   * @return for each client, the last component of the address of the backend that responded
    */
   public Map<String, String> ask(List<String> who) throws IOException {
     Process asking = processes.get(1);
@@ -163,7 +170,7 @@ public final class L4Farm implements AutoCloseable {
     return backends;
   }
 
-  /** How many reached another backend than before. */
+  /** Returns the number of clients whose backend differs between the two maps. */
   public static long moved(Map<String, String> before, Map<String, String> after) {
     return before.entrySet().stream()
         .filter(client -> !client.getValue().equals(after.get(client.getKey())))

@@ -11,12 +11,15 @@ import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
-/** The processes of an {@link L4Farm}: all clients are one, and both backends. */
+/**
+ * The two child processes of an {@link L4Farm}. One simulates all clients, and the other simulates
+ * both backends.
+ */
 final class L4Hosts {
   static final String CLIENTS = "clients";
   static final String BACKENDS = "backends";
 
-  /** The first line that each prints. */
+  /** The line that each child process prints once it has started. */
   static final String READY = "ready";
 
   private static final int VIRTUAL_PORT = 80;
@@ -53,7 +56,7 @@ final class L4Hosts {
     }
   }
 
-  /** What the process of that role does. */
+  /** Runs the backends or the clients, depending on the first argument. */
   public static void main(String... role) throws IOException {
     if (role[0].equals(BACKENDS)) {
       serve();
@@ -62,7 +65,9 @@ final class L4Hosts {
     }
   }
 
-  /** Says to whoever connects the last part of the address that they reached. */
+  /**
+   * Responds to each connection with the last component of the local address on which it arrived.
+   */
   private static void serve() throws IOException {
     try (ServerSocket server = new ServerSocket(BACKEND_PORT, BACKLOG)) {
       System.out.println(READY);
@@ -76,7 +81,10 @@ final class L4Hosts {
     }
   }
 
-  /** A line for each question {@code CLIENT SERVER}: what the server said, or what went wrong. */
+  /**
+   * Reads {@code CLIENT SERVER} address pairs from standard input, connects for each pair, and
+   * prints the response or the error.
+   */
   private static void ask() throws IOException {
     BufferedReader questions =
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));

@@ -16,8 +16,8 @@ import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One member of a test cluster: its files, its Pounds, its daemon while that runs, and the tool of
- * its host. Used by one thread.
+ * One member of a test cluster, with its files, its simulated Pounds and its daemon process. Not
+ * thread-safe.
  */
 public final class Member implements AutoCloseable {
   private final String name;
@@ -45,52 +45,52 @@ public final class Member implements AutoCloseable {
     this.clock = clock;
   }
 
-  /** Its name in the configuration. */
+  /** Returns the member's name as it appears in the configuration. */
   public String name() {
     return name;
   }
 
-  /** Where it lives. */
+  /** Returns the host on which the member runs. */
   public Host host() {
     return host;
   }
 
-  /** The directory with all its files. */
+  /** Returns the directory that contains all of the member's files. */
   public Path directory() {
     return files.directory();
   }
 
-  /** Its configuration file. */
+  /** Returns the path of the member's ssyncd.conf. */
   public Path config() {
     return files.config();
   }
 
-  /** Its data directory. */
+  /** Returns the directory that holds the member's Raft log. */
   public Path data() {
     return files.data();
   }
 
-  /** Its control socket. */
+  /** Returns the path of the daemon's control socket. */
   public Path control() {
     return files.control();
   }
 
-  /** What keepalived would read. */
+  /** Returns the path of the track file that the daemon writes for keepalived. */
   public Path trackFile() {
     return files.trackFile();
   }
 
-  /** Where the session socket of a farm's Pound is, or would be. */
+  /** Returns the session socket path of the farm's Pound, whether or not Pound is running. */
   public Path poundSocket(String farm) {
     return files.pounds().resolve("ssync_" + farm + ".socket");
   }
 
-  /** Its own copy of a farm's pound.cfg. */
+  /** Returns the path of this member's copy of the farm's pound.cfg. */
   public Path poundConfig(String farm) {
     return files.poundConfig(farm);
   }
 
-  /** Its Pound of a configured farm, which runs or not. */
+  /** Returns the member's Pound for a configured farm, whether or not it is running. */
   public MemberPound pound(String farm) {
     MemberPound pound = pounds.get(farm);
     if (pound == null) {
@@ -99,7 +99,7 @@ public final class Member implements AutoCloseable {
     return pound;
   }
 
-  /** Its Pounds, by farm. */
+  /** Returns the member's Pounds, indexed by farm name. */
   public Map<String, MemberPound> pounds() {
     return pounds;
   }
@@ -108,7 +108,10 @@ public final class Member implements AutoCloseable {
     return clock.orElseThrow(() -> new IllegalStateException(name + " has its machine's clock"));
   }
 
-  /** What its daemon is from its next start on, and its tool from now; without it, this build. */
+  /**
+   * Selects the ssyncd distribution for this member; the default is the current build. It applies
+   * to ssyncdctl immediately and to the daemon from its next start.
+   */
   public void install(Distribution distribution) {
     installed = distribution;
   }
@@ -117,7 +120,7 @@ public final class Member implements AutoCloseable {
     return installed == null ? Distribution.built() : installed;
   }
 
-  /** Starts its daemon; does not wait. */
+  /** Starts the member's daemon without waiting for it to become ready. */
   public Member start() {
     if (daemon != null && daemon.alive()) {
       throw new IllegalStateException(name + " runs");
@@ -127,7 +130,7 @@ public final class Member implements AutoCloseable {
     return this;
   }
 
-  /** Its daemon: the one that runs, or the last that did. */
+  /** Returns the most recently started daemon process, which may have exited. */
   public DaemonProcess daemon() {
     if (daemon == null) {
       throw new IllegalStateException(name + " was never started");
@@ -135,45 +138,45 @@ public final class Member implements AutoCloseable {
     return daemon;
   }
 
-  /** Whether its daemon runs, be it suspended. */
+  /** Returns whether the daemon process exists, even if it is suspended. */
   public boolean alive() {
     return daemon != null && daemon.alive();
   }
 
-  /** {@code kill -9}. */
+  /** Kills the daemon with SIGKILL. */
   public void kill() {
     daemon().kill();
   }
 
-  /** {@code kill -9} to its daemon and its Pounds, as a host that loses its power. */
+  /** Kills the daemon and its Pounds with SIGKILL, to simulate a power failure. */
   public void losePower() {
     daemon().kill();
     pounds.values().stream().filter(MemberPound::alive).forEach(MemberPound::kill);
   }
 
-  /** Stops its daemon in its tracks (SIGSTOP), as a host that hangs; until {@link #resume}. */
+  /** Suspends the daemon with SIGSTOP until {@link #resume}, to simulate a hung host. */
   public void suspend() {
     daemon().suspend();
     suspended = true;
   }
 
-  /** Lets its daemon go on (SIGCONT). */
+  /** Resumes the daemon with SIGCONT. */
   public void resume() {
     daemon().resume();
     suspended = false;
   }
 
-  /** Whether its daemon runs and can answer: it is neither dead nor suspended. */
+  /** Returns whether the daemon is running and not suspended. */
   public boolean answers() {
     return alive() && !suspended;
   }
 
-  /** Tells the daemon to end (SIGTERM); returns its exit code. */
+  /** Stops the daemon with SIGTERM and returns its exit code. */
   public int stop() {
     return daemon().terminate();
   }
 
-  /** {@code ssyncdctl ARGS} on its host. */
+  /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
   public Command.Result ctl(String... args) {
     List<String> command = new ArrayList<>(host.before());
     command.add(installed().ssyncdctl().toString());
@@ -184,15 +187,17 @@ public final class Member implements AutoCloseable {
   }
 
   /**
-   * Asks its daemon without the tool.
+   * Sends a request directly to the daemon's control socket.
    *
-   * @throws IOException if it does not answer
+   * @throws IOException if the daemon does not respond
    */
   public ControlCall.Reply ask(ObjectNode request) throws IOException {
     return ControlCall.ask(control(), request);
   }
 
-  /** {@code status}, without the tool; empty if nobody answers. */
+  /**
+   * Returns the daemon's status from the control socket, or empty if the daemon does not respond.
+   */
   public Optional<JsonNode> status() {
     try {
       return answers()
@@ -203,12 +208,12 @@ public final class Member implements AutoCloseable {
     }
   }
 
-  /** {@code host:port} of its log. */
+  /** Returns the member's Raft address as {@code host:port}. */
   public String address() {
     return host.address() + ":" + Host.PORT;
   }
 
-  /** Empties its data directory, as a new host's is. */
+  /** Deletes the data directory, to simulate a newly installed host. The daemon must be stopped. */
   public void wipe() {
     if (alive()) {
       throw new IllegalStateException(name + " runs");
@@ -222,7 +227,7 @@ public final class Member implements AutoCloseable {
     }
   }
 
-  /** Whether its status shows this warning. */
+  /** Returns whether the member's status contains a warning with the given code. */
   public boolean warns(String code) {
     return status()
         .filter(
@@ -232,7 +237,7 @@ public final class Member implements AutoCloseable {
         .isPresent();
   }
 
-  /** Replaces text in its configuration file, for the next start. */
+  /** Replaces text in the member's configuration file. The daemon is not reloaded or restarted. */
   public void reconfigure(String before, String after) {
     try {
       String text = Files.readString(config());
@@ -245,12 +250,12 @@ public final class Member implements AutoCloseable {
     }
   }
 
-  /** All that its daemons wrote. */
+  /** Returns the log output of the member's daemon across all restarts. */
   public String output() {
     return daemon().output();
   }
 
-  /** Its status and the end of its log, for people. */
+  /** Returns the member's status and the end of its log, for failure messages. */
   public String describe() {
     String state =
         alive()

@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Where a member's files lie.
+ * The paths of a test cluster member's files.
  *
- * @param directory all of them
+ * @param directory the directory that contains all of the files
  */
 record MemberFiles(Path directory) {
   Path config() {
@@ -34,12 +34,12 @@ record MemberFiles(Path directory) {
     return directory.resolve("ready");
   }
 
-  /** How far its host's clock was moved. */
+  /** Returns the file that stores the offset of the member's simulated wall clock. */
   Path clock() {
     return directory.resolve("clock");
   }
 
-  /** Where its Pounds have their sockets. */
+  /** Returns the directory for the sockets and configuration files of the member's Pounds. */
   Path pounds() {
     return directory.resolve("pound");
   }
@@ -58,7 +58,7 @@ record MemberFiles(Path directory) {
             files.resolve(name + ".crt"), files.resolve(name + ".key"), files.resolve("ca.crt"));
   }
 
-  /** Where the cluster's certificates lie, its CA's key among them. */
+  /** Returns the directory with the cluster's certificates and keys, including the CA key. */
   static Path certificates(ClusterSpec spec) {
     return spec.directory.resolve("tls");
   }

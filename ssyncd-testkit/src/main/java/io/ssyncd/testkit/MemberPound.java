@@ -10,11 +10,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Pound of a member's farm: a process that comes, dies and comes back with an empty table. Used
- * by one thread.
+ * The simulated Pound process for one farm on one member. Tests can kill and restart it, which
+ * discards its sessions. Not thread-safe.
  */
 public final class MemberPound implements AutoCloseable {
-  /** What ssyncd itself writes into a Pound, to see whether it answers, is of this second. */
+  /**
+   * The last access time that identifies the canary session, which ssyncd writes to check that
+   * Pound sends events.
+   */
   private static final long CANARY_LAST_ACCESS = 1;
 
   private final Path directory;
@@ -30,7 +33,7 @@ public final class MemberPound implements AutoCloseable {
     this.environment = environment;
   }
 
-  /** Starts it, without sessions; returns when it listens. */
+  /** Starts Pound with no sessions, and returns once its socket is listening. */
   public MemberPound start() {
     try {
       if (process == null) {
@@ -46,17 +49,16 @@ public final class MemberPound implements AutoCloseable {
     }
   }
 
-  /** Whether it runs. */
   public boolean alive() {
     return process != null && process.alive();
   }
 
-  /** {@code kill -9}. */
+  /** Kills the Pound process with SIGKILL. */
   public void kill() {
     process().close();
   }
 
-  /** The process, for what is not here. */
+  /** Returns the underlying simulator process, for operations that this class does not offer. */
   public StandInPound process() {
     if (process == null) {
       throw new IllegalStateException("the Pound of " + farm.name() + " was never started");
@@ -64,7 +66,10 @@ public final class MemberPound implements AutoCloseable {
     return process;
   }
 
-  /** A command of {@link io.ssyncd.pound.standin.ControlProtocol}; what follows {@code ok}. */
+  /**
+   * Runs a {@link io.ssyncd.pound.standin.ControlProtocol} command and returns the response text
+   * after {@code ok}.
+   */
   public String command(String line) {
     try {
       return process().command(line);
@@ -73,22 +78,25 @@ public final class MemberPound implements AutoCloseable {
     }
   }
 
-  /** Requests of clients {@code PREFIX0}, {@code PREFIX1} and so on, spread over the services. */
+  /**
+   * Simulates requests with the session keys {@code PREFIX0}, {@code PREFIX1} and so on, spread
+   * over the services.
+   */
   public void traffic(String prefix, int count) {
     command("traffic " + count + " " + prefix);
   }
 
-  /** Whether it tells of no session any more, until it is restarted. */
+  /** Returns whether a failed send has stopped Pound's session events until its next restart. */
   public boolean isDeaf() {
     return command("stats").contains("deaf=true");
   }
 
-  /** How many sessions it holds, canaries included. */
+  /** Returns the number of sessions in Pound, including ssyncd's canary (probe) sessions. */
   public int count() {
     return Integer.parseInt(command("count"));
   }
 
-  /** The sessions that clients made or ssyncd wrote, one a line with all its fields, sorted. */
+  /** Returns Pound's sessions as sorted dump lines, excluding ssyncd's canary (probe) sessions. */
   public List<String> sessions() {
     try {
       return process().sessions().stream()

@@ -16,10 +16,10 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The wall clock of one host, which a test sets while its processes run: they are started with a
- * small library before the C library, {@code clock/movable_clock.c}, which adds to the time of day
- * what a mapped file says. Monotonic clocks go on as they were, as they do when a real clock is
- * set. The library is compiled once in a JVM, by gcc.
+ * A simulated wall clock that a test can shift while a host's processes run. The processes preload
+ * {@code clock/movable_clock.c}, which adds an offset from a memory-mapped file to the time of day.
+ * Monotonic clocks are unaffected, as with a real clock change. gcc compiles the library once per
+ * JVM.
  */
 final class MovableClock {
   private static final String SOURCE = "/clock/movable_clock.c";
@@ -32,15 +32,15 @@ final class MovableClock {
     this.offset = offset;
   }
 
-  /** Why there are none on this machine; empty if there are. */
+  /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
   static Optional<String> missing() {
     return Library.BUILT.problem();
   }
 
   /**
-   * A clock that goes right.
+   * Creates a clock that initially shows the real time.
    *
-   * @param offset the file that says how far it was moved; made here
+   * @param offset the file to create for the clock's offset
    */
   static MovableClock in(Path offset) {
     MovableClock made = new MovableClock(offset);
@@ -48,7 +48,7 @@ final class MovableClock {
     return made;
   }
 
-  /** What its processes have to have in their environment. */
+  /** Returns the environment variables that make a process use this clock. */
   Map<String, String> environment() {
     Library built = Library.BUILT;
     built
@@ -60,7 +60,7 @@ final class MovableClock {
     return Map.of("LD_PRELOAD", built.file().toString(), OFFSET_VARIABLE, offset.toString());
   }
 
-  /** Sets it forward, or back, from where it is. */
+  /** Shifts the clock forward or backward, relative to its current setting. */
   void jump(Duration by) {
     moved = moved.plus(by);
     write();
@@ -77,7 +77,7 @@ final class MovableClock {
     }
   }
 
-  /** The compiled library, or what kept it from being one. */
+  /** The compiled preload library, or the error that prevented its compilation. */
   private record Library(Path file, Optional<String> problem) {
     static final Library BUILT = build();
 
@@ -93,7 +93,8 @@ final class MovableClock {
             Objects.requireNonNull(MovableClock.class.getResourceAsStream(SOURCE))) {
           Files.copy(text, source);
         }
-        // Without gcc it is env that fails, and says so.
+        // Run gcc through env, so that a missing gcc yields an error message instead of an
+        // exception.
         Command.Result compiled =
             Command.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));

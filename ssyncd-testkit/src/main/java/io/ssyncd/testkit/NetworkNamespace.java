@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A network namespace of a test's own, with its own firewall and xt_recent tables, held by a
- * process that reads a pipe from this JVM, and so ends with it. Needs root, and the programs ip and
- * iptables-legacy. The tables can be read and written from any namespace through the holder's
- * folder in /proc.
+ * A private network namespace for a test, with its own firewall and xt_recent tables. A holder
+ * process keeps it open and exits with this JVM, because it reads a pipe from it. The tables are
+ * accessible from any namespace through the holder's directory in /proc. Requires root, ip and
+ * iptables-legacy.
  */
 public final class NetworkNamespace implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NetworkNamespace.class);
@@ -33,7 +33,7 @@ public final class NetworkNamespace implements AutoCloseable {
     this.holder = holder;
   }
 
-  /** Makes one, with its loopback up. */
+  /** Creates a network namespace and brings its loopback interface up. */
   public static NetworkNamespace create() throws IOException, InterruptedException {
     String name = "ssyncd" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
     execute(List.of("ip", "netns", "add", name));
@@ -50,7 +50,10 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  /** Whether this process is root: only root may make namespaces and see their tables. */
+  /**
+   * Returns whether this process runs as root, which is required to create namespaces and read
+   * their xt_recent tables.
+   */
   public static boolean allowed() {
     try {
       boolean root =
@@ -64,30 +67,31 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  /** Its name, as {@code ip netns} knows it. */
+  /** Returns the namespace's name for {@code ip netns}. */
   public String name() {
     return name;
   }
 
-  /** A process that lives in it. */
+  /** Returns the pid of the process that keeps the namespace open. */
   public long pid() {
     return holder.pid();
   }
 
   /**
-   * Gives its holder, and whoever enters by the words returned, a /tmp of their own.
+   * Mounts a private /tmp for commands that run with the returned prefix.
    *
-   * @param tmp the directory that is their /tmp; nothing else below the host's /tmp is there
-   * @return words before a command that is to run there, as for {@link Host#before}
+   * @param tmp the directory to mount; it hides the rest of the host's /tmp
+   * @return the command prefix that enters the namespace, as for {@link Host#before}
    */
   public List<String> withOwnTmp(Path tmp) throws IOException, InterruptedException {
     return withOwn(tmp, Path.of("/tmp"));
   }
 
   /**
-   * Gives them a directory of their own in the place of another, as hosts have that share a path.
+   * Bind-mounts a directory inside the namespace, so that simulated hosts can have different files
+   * at the same path.
    *
-   * @return words before a command that is to run there, as for {@link Host#before}
+   * @return the command prefix that enters the namespace, as for {@link Host#before}
    */
   public List<String> withOwn(Path directory, Path at) throws IOException, InterruptedException {
     List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
@@ -97,17 +101,20 @@ public final class NetworkNamespace implements AutoCloseable {
     return enter;
   }
 
-  /** Its xt_recent tables. */
+  /** Returns the /proc directory with this namespace's xt_recent tables. */
   public Path recentTables() {
     return Path.of("/proc", Long.toString(pid()), "net", "xt_recent");
   }
 
-  /** Makes a table by a rule that adds whoever sends a UDP packet to the discard port. */
+  /**
+   * Creates an xt_recent table by adding a rule that records the sender of each UDP packet to the
+   * discard port.
+   */
   public void recentTable(String table, boolean v6) throws IOException, InterruptedException {
     recentRule("-A", table, v6);
   }
 
-  /** Takes the rule away again, and with it the table. */
+  /** Deletes the table's firewall rule, which also removes the xt_recent table. */
   public void dropRecentTable(String table, boolean v6) throws IOException, InterruptedException {
     recentRule("-D", table, v6);
   }
@@ -131,7 +138,7 @@ public final class NetworkNamespace implements AutoCloseable {
         "--rsource");
   }
 
-  /** Gives the namespace an address, so that packets can come from it. */
+  /** Adds an IP address to the loopback interface, so that packets can be sent from it. */
   public void address(String address) throws IOException, InterruptedException {
     boolean v6 = address.indexOf(':') >= 0;
     List<String> command = new ArrayList<>(List.of("ip", "addr", "replace"));
@@ -143,7 +150,7 @@ public final class NetworkNamespace implements AutoCloseable {
     run(command.toArray(String[]::new));
   }
 
-  /** Sends packets to the discard port, from an address of the namespace to itself. */
+  /** Sends UDP packets from a local address to the discard port of the same address. */
   public void packets(String address, int count) throws IOException, InterruptedException {
     run(
         "bash",
@@ -152,10 +159,10 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /**
-   * Runs a program in the namespace and waits for it.
+   * Runs a program in the namespace and waits for it to exit.
    *
-   * @return what it printed
-   * @throws IOException if it fails; says what it printed
+   * @return the program's output
+   * @throws IOException if the program fails; the message includes its output
    */
   public String run(String... command) throws IOException, InterruptedException {
     List<String> inside = new ArrayList<>(List.of("ip", "netns", "exec", name));
@@ -164,8 +171,8 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /**
-   * Calls something by a thread of its own that is in the namespace: sockets and processes that it
-   * opens belong there for good, also when other threads use them.
+   * Runs the task on a new thread inside the namespace. Sockets and processes that the task opens
+   * stay in the namespace, even when other threads use them.
    */
   public <T> T call(Callable<T> what) throws IOException, InterruptedException {
     FutureTask<T> task =
@@ -182,7 +189,7 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  /** {@code man 2 setns}: for this thread, until it ends. */
+  /** Moves the calling thread into the namespace permanently, using {@code setns(2)}. */
   private void enter() throws IOException {
     int fd = LibC.CALLS.open("/run/netns/" + name, 0);
     if (fd < 0 || LibC.CALLS.setns(fd, LibC.NETWORK) != 0) {
@@ -191,21 +198,24 @@ public final class NetworkNamespace implements AutoCloseable {
     LibC.CALLS.close(fd);
   }
 
-  /** The functions of libc that enter a namespace. Public, for jnr-ffi makes a class of it. */
+  /**
+   * The libc functions needed to enter a namespace. The interface must be public because jnr-ffi
+   * generates its implementation.
+   */
   public interface LibC {
-    /** Loaded by the first test that needs them. */
+    /** The libc binding, loaded on first use. */
     LibC CALLS = LibraryLoader.create(LibC.class).load("c");
 
-    /** {@code CLONE_NEWNET}. */
+    /** The {@code CLONE_NEWNET} flag, which selects a network namespace in {@code setns(2)}. */
     int NETWORK = 0x40000000;
 
-    /** {@code man 2 open}. */
+    /** Calls {@code open(2)}. */
     int open(String path, int flags);
 
-    /** {@code man 2 setns}. */
+    /** Calls {@code setns(2)}. */
     int setns(int fd, int type);
 
-    /** {@code man 2 close}. */
+    /** Calls {@code close(2)}. */
     int close(int fd);
   }
 
@@ -215,7 +225,10 @@ public final class NetworkNamespace implements AutoCloseable {
     execute(List.of("ip", "netns", "del", name));
   }
 
-  /** Until ip has entered the namespace and become the holder. */
+  /**
+   * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
+   * it open.
+   */
   private void awaitHolder() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)

@@ -12,8 +12,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The backup of an old pair: says the captured hello (vector 50), and keeps what its master tells,
- * by the original's rules but for its defects. Reads until {@link #stall}. Thread-safe.
+ * Simulates the backup of a legacy C++ ssyncd pair. It sends the captured hello frame (test vector
+ * 50) and stores the master's updates as the C++ ssyncd does, without its bugs. It reads until
+ * {@link #stall} is called. Thread-safe.
  */
 public final class OldBackup implements AutoCloseable {
   private final Socket socket = new Socket();
@@ -23,7 +24,7 @@ public final class OldBackup implements AutoCloseable {
   private volatile boolean ended;
   private int clears;
 
-  /** One that is connected and has said hello. */
+  /** Connects to a master and sends the hello frame. */
   public OldBackup(String host, int port) {
     try {
       socket.setReceiveBufferSize(16 * 1024);
@@ -37,27 +38,33 @@ public final class OldBackup implements AutoCloseable {
     thread.start();
   }
 
-  /** Reads nothing any more, and stays. */
+  /** Stops reading from the master but keeps the connection open. */
   public void stall() {
     stalled = true;
   }
 
-  /** Whether its master has closed the connection. */
+  /** Returns whether the master has closed the connection. */
   public boolean ended() {
     return ended;
   }
 
-  /** {@code backend address seconds} by {@code farm listener service key}. */
+  /**
+   * Returns the received sessions as a map from {@code "farm listener service key"} to {@code
+   * "backend address seconds"}.
+   */
   public synchronized SortedMap<String, String> sessions() {
     return new TreeMap<>(sessions);
   }
 
-  /** The stamps, oldest first, by {@code table address}. */
+  /**
+   * Returns the received xt_recent entries as a map from {@code "table address"} to the TTL and
+   * timestamps, oldest first.
+   */
   public synchronized SortedMap<String, String> entries() {
     return new TreeMap<>(entries);
   }
 
-  /** How often it was told to forget a farm. */
+  /** Returns the number of CLEAR frames received, each of which deletes a farm's sessions. */
   public synchronized int clears() {
     return clears;
   }

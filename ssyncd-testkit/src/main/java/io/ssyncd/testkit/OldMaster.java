@@ -17,10 +17,10 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The master of an old pair as its backups see it, in the bytes that were captured (vectors 50 and
- * 51): answers a hello with all that it holds, entries before sessions, each in the order of the
- * original's maps, without a mark at the end; then tells what happens. Sends the low 8 bits of ids
- * alone, and whatever is in its memory as the ids of a CLEAR, as the original does. Thread-safe.
+ * Simulates the master of a legacy C++ ssyncd pair, based on captured traffic (test vectors 50 and
+ * 51). It responds to a hello with a full dump and then streams updates. The dump has xt_recent
+ * entries before sessions, in the C++ map order, and no end marker. Like the C++ ssyncd, it sends
+ * only the low 8 bits of ids, and garbage ids in a CLEAR frame. Thread-safe.
  */
 public final class OldMaster implements AutoCloseable {
   private static final byte[] HELLO = Vectors.bytes("50");
@@ -44,7 +44,7 @@ public final class OldMaster implements AutoCloseable {
     accept();
   }
 
-  /** One that listens at a free port of that address. */
+  /** Starts a simulated master on a free port of the given address. */
   public static OldMaster at(String address) {
     try {
       return new OldMaster(address);
@@ -53,29 +53,29 @@ public final class OldMaster implements AutoCloseable {
     }
   }
 
-  /** {@code address:port}. */
+  /** Returns the listening address as {@code address:port}. */
   public String at() {
     return address.getHostAddress() + ":" + port;
   }
 
-  /** How many backups have asked for everything, ever. */
+  /** Returns the total number of hello frames (full dump requests) received from backups. */
   public synchronized int hellos() {
     return hellos;
   }
 
-  /** The next answer breaks off after so many bytes, and its connection with it. */
+  /** Truncates the next dump after the given number of bytes and closes its connection. */
   public synchronized OldMaster breakAfter(long bytes) {
     breakAfter = bytes;
     return this;
   }
 
-  /** Of every answer, so many bytes go out one by one. */
+  /** Sends the given number of leading bytes of every dump one byte at a time. */
   public synchronized OldMaster singleBytes(int bytes) {
     singleBytes = bytes;
     return this;
   }
 
-  /** Nobody listens any more, and connections end: the host is gone. */
+  /** Closes the listening socket and all connections, to simulate a host failure. */
   public synchronized void vanish() {
     try {
       server.close();
@@ -88,7 +88,7 @@ public final class OldMaster implements AutoCloseable {
     }
   }
 
-  /** It listens again, at the same port. */
+  /** Resumes listening on the same port. */
   public synchronized void comeBack() {
     try {
       server = new ServerSocket();
@@ -100,7 +100,7 @@ public final class OldMaster implements AutoCloseable {
     }
   }
 
-  /** A client came, or came again. */
+  /** Adds or refreshes a session and sends the change to all backups. */
   public synchronized OldMaster session(
       String farm, int listener, int service, int backend, String key, String ip, long seconds) {
     byte[] add = http(2, farm, listener, service, backend, key, ip, seconds);
@@ -109,7 +109,7 @@ public final class OldMaster implements AutoCloseable {
     return this;
   }
 
-  /** A session ended, or its backend died. */
+  /** Deletes a session and sends the deletion to all backups. */
   public synchronized OldMaster sessionGone(String farm, int listener, int service, String key) {
     if (sessions.remove(place(farm, listener, service, key)) != null) {
       tell(http(3, farm, listener, service, 0, key, null, 0));
@@ -117,19 +117,21 @@ public final class OldMaster implements AutoCloseable {
     return this;
   }
 
-  /** The link to a farm's Pound came or went: all its sessions are forgotten. */
+  /**
+   * Deletes all of a farm's sessions and sends a CLEAR frame, as the C++ ssyncd does when its Pound
+   * connects or disconnects.
+   */
   public synchronized OldMaster clear(String farm) {
     sessions.keySet().removeIf(place -> place.startsWith(farm + "\0"));
     tell(clearOf(farm));
     return this;
   }
 
-  /** How many sessions it holds. */
   public synchronized int sessions() {
     return sessions.size();
   }
 
-  /** A row of a kernel table is now so. */
+  /** Adds or updates an xt_recent entry and sends the change to all backups. */
   public synchronized OldMaster entry(
       String table, String ip, int ttl, int index, long... jiffies) {
     byte[] update = recent(1, table, ip, ttl, index, jiffies);
@@ -138,7 +140,7 @@ public final class OldMaster implements AutoCloseable {
     return this;
   }
 
-  /** A row is gone. */
+  /** Deletes an xt_recent entry and sends the deletion to all backups. */
   public synchronized OldMaster entryGone(String table, String ip) {
     if (entries.remove(table + "\0" + ip) != null) {
       tell(recent(2, table, ip, 0, 0));
@@ -146,12 +148,12 @@ public final class OldMaster implements AutoCloseable {
     return this;
   }
 
-  /** How many entries it holds. */
+  /** Returns the number of stored xt_recent entries. */
   public synchronized int entries() {
     return entries.size();
   }
 
-  /** Sends these bytes to all backups, whatever they are. */
+  /** Sends arbitrary bytes to all connected backups. */
   public synchronized void tell(byte[] bytes) {
     backups.removeIf(
         backup -> {
@@ -231,7 +233,9 @@ public final class OldMaster implements AutoCloseable {
     return "%s\0%010d\0%010d\0%s".formatted(farm, listener, service, key);
   }
 
-  /** The captured one, for another farm: its ids are what was in the original's memory. */
+  /**
+   * Builds a CLEAR frame for the farm. Its ids are the garbage values captured from the C++ ssyncd.
+   */
   private static byte[] clearOf(String farm) {
     byte[] captured = Arrays.copyOf(Vectors.bytes("51"), 22);
     Frame frame = new Frame(6).u8(0).counted(farm);
@@ -239,7 +243,7 @@ public final class OldMaster implements AutoCloseable {
     return frame.end();
   }
 
-  /** A frame of a session, as the original writes it. */
+  /** Encodes a session frame as the C++ ssyncd does. */
   public static byte[] http(
       int action,
       String farm,
@@ -257,7 +261,10 @@ public final class OldMaster implements AutoCloseable {
     return frame.end();
   }
 
-  /** A frame of an entry, as the original writes it: its table's name lacks the NUL it counts. */
+  /**
+   * Encodes an xt_recent frame as the C++ ssyncd does. The table name's length includes a NUL that
+   * is not sent.
+   */
   public static byte[] recent(
       int action, String table, String ip, int ttl, int index, long... jiffies) {
     Frame frame = new Frame(4).u8(action).u8(1);
@@ -278,7 +285,7 @@ public final class OldMaster implements AutoCloseable {
     vanish();
   }
 
-  /** Bytes of a frame that grows. */
+  /** Builds the bytes of one legacy protocol frame. */
   private static final class Frame {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
@@ -304,7 +311,7 @@ public final class OldMaster implements AutoCloseable {
       return u8(text.length()).bytes(latin1(text));
     }
 
-    /** The low byte alone: the original shifts the others away. */
+    /** Appends a 32-bit id with only its low byte set, which reproduces a bug of the C++ ssyncd. */
     Frame id(int id) {
       return u8(id).u8(0).u8(0).u8(0);
     }

@@ -8,57 +8,59 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A Pound as a process of its own, real or stand-in, with what drives it. The process that owns the
- * session socket has a pid of its own; a restart gives another, with empty tables.
+ * Controls a real or simulated Pound that runs as a separate process. A restart gives the process
+ * that owns the session socket a new pid and empty session tables.
  *
  * <p>Not thread-safe.
  */
 public interface PoundProcess extends AutoCloseable {
-  /** The environment variable that names a real Pound's binary. */
+  /** The environment variable with the path of a real Pound binary. */
   String REAL_POUND = "SSYNCD_POUND";
 
   /**
-   * Starts a stand-in; its socket, NAME.cfg and NAME.log are in the directory.
+   * Starts a Pound simulator, with its socket, NAME.cfg and NAME.log in the directory.
    *
-   * @throws IOException if it does not come up
+   * @throws IOException if the simulator fails to start
    */
   static StandInPound standIn(Path directory, Farm farm) throws IOException {
     return StandInPound.start(directory, farm);
   }
 
-  /** Starts the real Pound that the environment names, in a mount namespace of its own. */
+  /** Starts the real Pound named by {@code SSYNCD_POUND}, in a private mount namespace. */
   static RealPound real(Path directory, Farm farm) throws IOException {
     return RealPound.start(directory, farm);
   }
 
-  /** What it serves; ports may differ from what it was started with. */
+  /** Returns the farm that Pound serves. Its ports may differ from those requested at startup. */
   Farm farm();
 
-  /** The pound.cfg it runs on. */
+  /** Returns the path of the pound.cfg. */
   Path config();
 
-  /** Where its session socket can be reached. */
+  /** Returns the path of Pound's session socket. */
   Path socket();
 
-  /** Of the process that owns the socket. */
+  /** Returns the pid of the process that owns the session socket. */
   long pid();
 
-  /** Whether the process that {@link #pid} named at the last start or restart still lives. */
+  /** Returns whether the process identified by {@link #pid} is still running. */
   boolean alive();
 
-  /** Kills the process that owns the socket, and waits until another one listens. */
+  /**
+   * Kills the process that owns the session socket, and waits until its replacement is listening.
+   */
   void restart() throws IOException;
 
-  /** Writes its pound.cfg anew; it is read by {@link #startAgain} alone, as Pound does. */
+  /** Rewrites the pound.cfg. The change takes effect on {@link #startAgain}. */
   void configure(Farm changed) throws IOException;
 
-  /** Ends all of it and starts it with its pound.cfg as that is now. */
+  /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
   void startAgain() throws IOException;
 
-  /** A client's request whose key is that: refreshes the session or makes one. */
+  /** Makes a client request with the given session key, which refreshes or creates the session. */
   void request(int listener, int service, byte[] key) throws IOException;
 
-  /** Adds a session, whether or not the key is there ({@code poundctl -N}). */
+  /** Adds or replaces a session ({@code poundctl -N}). */
   void add(int listener, int service, byte[] key, int backend) throws IOException;
 
   /** Deletes a session ({@code poundctl -n}). */
@@ -71,24 +73,25 @@ public interface PoundProcess extends AutoCloseable {
   void disable(int listener, int service, int backend, boolean disabled) throws IOException;
 
   /**
-   * A backend dies: Pound finds out by a failed connect, and deletes its sessions. One session of
-   * it must exist.
+   * Simulates a backend failure, after which Pound deletes the backend's sessions. The backend must
+   * have at least one session.
    */
   void killBackend(int listener, int service, int backend) throws IOException;
 
   /**
-   * The sessions, not asked over the session socket. The real one does not tell last accesses: -1.
+   * Lists the sessions without using the session socket. A real Pound does not report last access
+   * times, so they are -1.
    */
   List<Session> sessions() throws IOException;
 
-  /** What it wrote, for a failed test. */
+  /** Returns Pound's log output, for failure messages. */
   String log();
 
-  /** Ends it. */
+  /** Kills Pound. */
   @Override
   void close();
 
-  /** A key of text. */
+  /** Encodes text as a session key in ISO-8859-1. */
   static byte[] key(String text) {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }

@@ -9,17 +9,19 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
-/** Requests over HTTP whose session key, to a service of a certain type, is a given one. */
+/** Sends HTTP requests that carry a chosen session key to a real Pound, for any session type. */
 public final class PoundTraffic {
-  /** A Pound that stands still because its client does not read answers late. */
+  /**
+   * The timeout is long because Pound stalls while the client of its session socket is not reading.
+   */
   private static final int TIMEOUT_MILLIS = 120_000;
 
   private PoundTraffic() {}
 
   /**
-   * What a client is known by to a service of that type.
+   * Returns the session key that a service of the given type derives for a client.
    *
-   * @param address where its requests come from
+   * @param address the client's source address
    */
   public static String key(SessionType type, String name, String address) {
     return switch (type) {
@@ -32,12 +34,12 @@ public final class PoundTraffic {
   }
 
   /**
-   * Makes one request and waits for the whole answer.
+   * Makes one request and waits for the complete response.
    *
-   * @param listener its position; -1 for a global service, which every listener has
-   * @param key for {@link SessionType#IP} the text of a loopback address, for the others bytes that
-   *     the type's pattern takes (no blank, no line end)
-   * @return the status line of the answer; empty if the connection was closed without one
+   * @param listener the listener's index, or -1 for a global service
+   * @param key a loopback address for {@link SessionType#IP}; otherwise bytes without spaces or
+   *     line breaks
+   * @return the status line, or an empty string if the connection closed without one
    */
   static String request(Farm farm, int listener, int service, byte[] key) throws IOException {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
@@ -48,11 +50,11 @@ public final class PoundTraffic {
   }
 
   /**
-   * Makes one request and returns the whole answer, head and body.
+   * Makes one request and returns the response's headers and body.
    *
-   * @param at where the service's listener is
-   * @param path of the service
-   * @param key see {@link #request}; for {@link SessionType#IP} any address of this host
+   * @param at the listener's address
+   * @param path the service's URL path
+   * @param key see {@link #request}; for {@link SessionType#IP}, any address of this host
    */
   public static String answer(InetSocketAddress at, Farm.Service to, String path, byte[] key)
       throws IOException {
@@ -60,9 +62,9 @@ public final class PoundTraffic {
   }
 
   /**
-   * The same of a client with less patience.
+   * Makes one request with a custom timeout and returns the complete response.
    *
-   * @param timeoutMillis for the connection, and for each part of the answer
+   * @param timeoutMillis the timeout for connecting and for each read
    */
   public static String answer(
       InetSocketAddress at, Farm.Service to, String path, byte[] key, int timeoutMillis)

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Pound's own control tool: its commands, and the sessions it lists. */
+/** Runs Pound's control tool, poundctl, and parses its session listing. */
 final class Poundctl {
   private static final Pattern LISTENER = Pattern.compile(" *(-?\\d+)\\. http.*| *-1\\. Global.*");
   private static final Pattern SERVICE = Pattern.compile(" +(\\d+)\\. Service .*");
@@ -21,9 +21,9 @@ final class Poundctl {
   private final Farm farm;
 
   /**
-   * For one Pound.
+   * Creates a runner for one Pound instance.
    *
-   * @param socket what its pound.cfg calls {@code Control}
+   * @param socket the path in the {@code Control} directive of pound.cfg
    */
   Poundctl(Path binary, Path socket, Farm farm) {
     this.binary = binary;
@@ -31,7 +31,10 @@ final class Poundctl {
     this.farm = farm;
   }
 
-  /** Runs it and returns what it wrote; it exits with 0 even where there is no such backend. */
+  /**
+   * Runs poundctl and returns its output. poundctl exits with 0 even if a given backend does not
+   * exist.
+   */
   String run(String... arguments) throws IOException {
     List<String> command = new ArrayList<>();
     command.addAll(List.of(binary.toString(), "-c", socket.toString()));
@@ -49,7 +52,10 @@ final class Poundctl {
     return new String(output, StandardCharsets.ISO_8859_1);
   }
 
-  /** The sessions of numbered services; their last access is not listed: -1. */
+  /**
+   * Returns the sessions of all non-global services. Their last access time is -1, because poundctl
+   * does not list it.
+   */
   List<Session> sessions() throws IOException {
     List<Session> sessions = new ArrayList<>();
     int listener = -1;

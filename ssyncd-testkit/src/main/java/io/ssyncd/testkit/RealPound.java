@@ -21,13 +21,14 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /**
- * A real Pound (2.8a.15, {@code -s}), in a mount namespace of its own where the directory is /tmp:
- * the path of its session socket cannot be configured. The namespace is left when the process ends.
- * Needs root. {@code SSYNCD_POUND} names the binary; poundctl is expected beside it. Backends are
- * small HTTP servers of this JVM; listeners and backends whose port is 0 get free ones. Who states
- * a backend's port sees to its server.
+ * Runs a real Pound (2.8a.15, {@code -s}). Its session socket is always in /tmp, so it runs in a
+ * private mount namespace with the test directory mounted there. Requires root. {@code
+ * SSYNCD_POUND} names the binary, and poundctl must be in the same directory. Listeners and
+ * backends with port 0 get a free port, and such backends get an HTTP server in this JVM. The
+ * caller must run the server for any backend with an explicit port.
  *
- * <p>Listens at once; serves HTTP 2 s after a start or restart (a request waits for that).
+ * <p>The session socket is available immediately, but HTTP requests wait until 2 s after a start or
+ * restart.
  */
 public final class RealPound implements PoundProcess {
   private static final Duration START = Duration.ofSeconds(20);
@@ -86,7 +87,7 @@ public final class RealPound implements PoundProcess {
     worker = awaitWorker(-1);
   }
 
-  /** Why no real Pound can be started here; empty if one can. */
+  /** Returns why a real Pound cannot run on this machine, or empty if it can. */
   public static Optional<String> unavailable() {
     String binary = System.getenv(REAL_POUND);
     if (binary == null || binary.isBlank()) {
@@ -100,7 +101,7 @@ public final class RealPound implements PoundProcess {
         : Optional.of("a mount namespace needs root");
   }
 
-  /** Starts one. */
+  /** Starts a real Pound and waits for its session socket. */
   public static RealPound start(Path directory, Farm farm) throws IOException {
     Optional<String> reason = unavailable();
     if (reason.isPresent()) {
@@ -113,7 +114,10 @@ public final class RealPound implements PoundProcess {
     return Path.of(String.valueOf(System.getenv(REAL_POUND)));
   }
 
-  /** Where a port is 0 a free one is taken, and for backends a server is started there. */
+  /**
+   * Replaces each port 0 with a free port, and starts an HTTP server for each backend that gets
+   * one.
+   */
   private Farm withPorts(Farm farm) throws IOException {
     List<Farm.Listener> listeners = new ArrayList<>();
     for (Farm.Listener l : farm.listeners()) {
@@ -153,8 +157,8 @@ public final class RealPound implements PoundProcess {
   }
 
   /**
-   * Below those that the kernel gives to whoever connects (ip_local_port_range): one of these was
-   * taken by somebody else before Pound came to it.
+   * Returns a free port below the ephemeral range (ip_local_port_range), so that no outgoing
+   * connection takes it before Pound binds it.
    */
   private static int freePort(String address) throws IOException {
     for (int tries = 0; tries < MAX_PORT_TRIES; tries++) {
@@ -162,7 +166,7 @@ public final class RealPound implements PoundProcess {
       try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(address))) {
         return socket.getLocalPort();
       } catch (BindException e) {
-        // Taken: another one.
+        // The port is in use, so try another.
       }
     }
     throw new BindException("no free port at " + address);
@@ -179,7 +183,7 @@ public final class RealPound implements PoundProcess {
         .start();
   }
 
-  /** Waits for a worker with another pid whose socket can be connected to by name. */
+  /** Waits until Pound has a worker process with a new pid and its sockets exist. */
   private ProcessHandle awaitWorker(long except) {
     return Awaitility.await("a worker of Pound listens")
         .atMost(START)
@@ -188,7 +192,10 @@ public final class RealPound implements PoundProcess {
         .orElseThrow();
   }
 
-  /** A worker says so in the log after it listens: one line for each that was started. */
+  /**
+   * Returns Pound's new worker process once the session and control sockets exist, or empty until
+   * then.
+   */
   private Optional<ProcessHandle> listeningWorker(long except) throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + log());
@@ -226,8 +233,8 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void restart() throws IOException {
-    // Gone, so that the next worker's can be waited for. After a death that worker is there
-    // already.
+    // Delete the socket file, so that its reappearance signals the new worker. After a crash, Pound
+    // has already replaced the worker, so kill the current child.
     Files.deleteIfExists(socket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();
@@ -300,7 +307,10 @@ public final class RealPound implements PoundProcess {
     backends.close();
   }
 
-  /** The worker may hang, as after a heap corruption: killed with the rest. */
+  /**
+   * Kills Pound and its children with SIGKILL, because the worker may be hung after heap
+   * corruption.
+   */
   private void end() {
     List<ProcessHandle> all = new ArrayList<>(process.descendants().toList());
     process.destroyForcibly();

@@ -20,7 +20,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The stand-in as a process of its own; see {@link io.ssyncd.pound.standin.ControlProtocol}. */
+/**
+ * Runs the Pound simulator as a child process and controls it with {@link
+ * io.ssyncd.pound.standin.ControlProtocol} commands.
+ */
 public final class StandInPound implements PoundProcess {
   private static final int EXIT_SECONDS = 10;
 
@@ -53,9 +56,9 @@ public final class StandInPound implements PoundProcess {
   }
 
   /**
-   * Starts one.
+   * Starts a simulator process.
    *
-   * @param arguments further arguments of {@link Main}
+   * @param arguments additional command-line arguments for {@link Main}
    */
   public static StandInPound start(Path directory, Farm farm, String... arguments)
       throws IOException {
@@ -63,10 +66,10 @@ public final class StandInPound implements PoundProcess {
   }
 
   /**
-   * Starts one.
+   * Starts a simulator process.
    *
-   * @param environment added to the environment of this process
-   * @param arguments further arguments of {@link Main}
+   * @param environment variables added to this process's environment
+   * @param arguments additional command-line arguments for {@link Main}
    */
   public static StandInPound start(
       Map<String, String> environment, Path directory, Farm farm, String... arguments)
@@ -115,16 +118,16 @@ public final class StandInPound implements PoundProcess {
   }
 
   /**
-   * One command; the last line of the answer without {@code ok}.
+   * Runs a command and returns the last response line without its {@code ok} prefix.
    *
-   * @throws IllegalStateException for {@code err}, or when it is dead
+   * @throws IllegalStateException if the command fails or the simulator has exited
    */
   public String command(String command) throws IOException {
     List<String> lines = commandLines(command);
     return lines.get(lines.size() - 1);
   }
 
-  /** One command and all the lines of its answer, the last without {@code ok}. */
+  /** Runs a command and returns all response lines, the last without its {@code ok} prefix. */
   public List<String> commandLines(String command) throws IOException {
     List<String> lines = new ArrayList<>();
     try {
@@ -147,7 +150,7 @@ public final class StandInPound implements PoundProcess {
     throw new IllegalStateException("stand-in is dead: " + log());
   }
 
-  /** One counter of {@code stats}. */
+  /** Returns one named value from the simulator's {@code stats} command. */
   public String stat(String name) throws IOException {
     for (String pair : command("stats").split(" ", -1)) {
       if (pair.startsWith(name + "=")) {
@@ -157,32 +160,31 @@ public final class StandInPound implements PoundProcess {
     throw new IllegalArgumentException("no counter " + name);
   }
 
-  /** How many sessions it holds. */
   public int count() throws IOException {
     return Integer.parseInt(command("count"));
   }
 
-  /** A digest over all its sessions, whatever their order. */
+  /** Returns an order-independent digest of all sessions. */
   public String digest() throws IOException {
     return command("digest");
   }
 
-  /** Requests with {@code count} different keys over all services. */
+  /** Simulates requests with {@code count} different session keys, spread over the services. */
   public void traffic(int count, String prefix) throws IOException {
     command("traffic " + count + " " + prefix);
   }
 
-  /** The sweep, now; returns how many sessions it deleted. */
+  /** Deletes expired sessions now and returns their number. */
   public int expire() throws IOException {
     return Integer.parseInt(command("expire"));
   }
 
-  /** Stops the clock at a time. */
+  /** Freezes the simulator's clock at the given time. */
   public void clock(long unixSeconds) throws IOException {
     command("clock " + unixSeconds);
   }
 
-  /** The process's exit status after its death; see {@link Main#DEATH_STATUS}. */
+  /** Returns the exit status of the terminated process; see {@link Main#DEATH_STATUS}. */
   public int exitStatus() {
     return process.exitValue();
   }

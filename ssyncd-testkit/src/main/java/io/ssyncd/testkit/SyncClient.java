@@ -13,11 +13,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 
-/** A bare connection to the session socket of a Pound. Used by one thread. */
+/** A low-level test client for Pound's session socket. Not thread-safe. */
 public final class SyncClient implements Closeable {
   private static final int READ_BYTES = 1 << 16;
 
-  /** Between two tries to write where there is no room: Pound is not to wait for a processor. */
+  /**
+   * Delay between write attempts while the socket buffer is full. Sleeping leaves the CPU to Pound.
+   */
   private static final int FULL_NANOS = 500_000;
 
   private final SocketChannel channel;
@@ -30,7 +32,7 @@ public final class SyncClient implements Closeable {
     this.selector = selector;
   }
 
-  /** Connects. */
+  /** Connects to Pound's session socket at the given path. */
   public static SyncClient connect(Path socket) throws IOException {
     SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
     channel.configureBlocking(false);
@@ -39,7 +41,7 @@ public final class SyncClient implements Closeable {
     return new SyncClient(channel, selector);
   }
 
-  /** Sends bytes; with one call of write as long as there is room. */
+  /** Sends the bytes, in a single write call if the socket buffer has enough space. */
   public void send(byte[] bytes) throws IOException {
     ByteBuffer b = ByteBuffer.wrap(bytes);
     while (b.hasRemaining()) {
@@ -49,7 +51,10 @@ public final class SyncClient implements Closeable {
     }
   }
 
-  /** Sends bytes and gives the other side a while to close; false if it did. */
+  /**
+   * Sends the bytes and waits briefly for the peer to react. Returns false if the peer closed the
+   * connection.
+   */
   public boolean sendUnlessEnded(byte[] bytes, Duration atMost) throws IOException {
     try {
       send(bytes);
@@ -62,12 +67,15 @@ public final class SyncClient implements Closeable {
     return !ended;
   }
 
-  /** Closes one direction, which Pound takes for a close. */
+  /** Half-closes the connection, which Pound treats as a full close. */
   public void shutdownOutput() throws IOException {
     channel.shutdownOutput();
   }
 
-  /** Reads until that many bytes are there; what came is taken, more is left for the next call. */
+  /**
+   * Returns the next {@code count} bytes, or fewer after a timeout or end of stream. Extra bytes
+   * stay buffered for the next call.
+   */
   public byte[] read(int count, Duration atMost) throws IOException {
     long end = System.nanoTime() + atMost.toNanos();
     while (received.size() < count && !ended && System.nanoTime() < end) {
@@ -82,25 +90,26 @@ public final class SyncClient implements Closeable {
     return java.util.Arrays.copyOf(all, count);
   }
 
-  /** Reads until nothing comes for a while. */
+  /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration quiet) throws IOException {
     while (!ended && fill(quiet.toMillis())) {
-      // More may follow.
+      // Keep reading while data arrives.
     }
     byte[] all = received.toByteArray();
     received.reset();
     return all;
   }
 
-  /** The frames that come until nothing comes for a while. */
+  /** Reads until no data has arrived for the given duration, and returns the parsed frames. */
   public List<SyncFrame> frames(Duration quiet) throws IOException {
     return SyncFrame.parse(readUntilQuiet(quiet));
   }
 
   /**
-   * Waits for a number of frames, then until nothing comes for a while.
+   * Reads until the expected frames have arrived and the connection is idle.
    *
-   * @param expected how many; fewer are returned if they do not come in time, and all that come
+   * @param expected the number of frames to wait for; the result has fewer after a timeout, and
+   *     more if more arrive
    */
   public List<SyncFrame> frames(int expected, Duration atMost, Duration quiet) throws IOException {
     long end = System.nanoTime() + atMost.toNanos();
@@ -111,34 +120,37 @@ public final class SyncClient implements Closeable {
     return SyncFrame.parse(all);
   }
 
-  /** How many frames the bytes are; -1 while the last is not there whole. */
+  /** Returns the number of frames in the bytes, or -1 if the last frame is incomplete. */
   private static int wholeFrames(byte[] bytes) {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
-      // What is no frame at all is reported when the time is over.
+      // If the bytes are malformed and not just incomplete, the caller reports that after its
+      // timeout.
       return -1;
     }
   }
 
-  /** Asks for a dump and returns it. */
+  /** Requests a dump of the farm's sessions and returns the frames. */
   public List<SyncFrame> dump(String farm, Duration quiet) throws IOException {
     return dump(farm, 0, Duration.ZERO, quiet);
   }
 
-  /** Asks for a dump of at least so many sessions and returns it. */
+  /**
+   * Requests a dump of the farm's sessions and waits for at least the expected number of frames.
+   */
   public List<SyncFrame> dump(String farm, int expected, Duration atMost, Duration quiet)
       throws IOException {
     send(SyncFrame.syncRequest(farm));
     return frames(expected, atMost, quiet);
   }
 
-  /** Whether the other side closed. */
+  /** Returns whether Pound has closed the connection. */
   public boolean ended() {
     return ended;
   }
 
-  /** Waits for bytes; false if none came. */
+  /** Waits for data and buffers it. Returns false after a timeout or at end of stream. */
   private boolean fill(long millis) throws IOException {
     if (selector.select(millis) == 0) {
       return false;
@@ -158,7 +170,7 @@ public final class SyncClient implements Closeable {
     try {
       return channel.read(b);
     } catch (IOException e) {
-      // Reset: the other side died with data of ours unread.
+      // The connection was reset because the peer exited with unread data.
       return -1;
     }
   }

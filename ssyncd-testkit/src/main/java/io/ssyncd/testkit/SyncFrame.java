@@ -9,12 +9,12 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * One frame of Pound's session protocol, taken apart by a codec that knows nothing of the
- * product's: what tests send to a Pound and what they expect of one.
+ * One frame of Pound's session protocol, which tests send to Pound or expect from it. Its codec is
+ * independent of the daemon's.
  *
  * @param action 1 SYNC_REQUEST, 2 ADD, 3 DELETE, 4 UPDATE, 5 WRITE
- * @param key as on the wire, with the NUL if it was counted
- * @param content as on the wire; empty for a DELETE
+ * @param key the raw key bytes, including any trailing NUL
+ * @param content the raw content bytes; empty for a DELETE
  * @param lastAccess Unix seconds; 0 for a DELETE
  */
 @SuppressWarnings("ArrayRecordComponent")
@@ -36,12 +36,12 @@ public record SyncFrame(
   private static final int HEAD = 5;
   private static final byte[] NONE = {};
 
-  /** A request for a dump. */
+  /** Returns an encoded SYNC_REQUEST frame, which requests a dump of all sessions. */
   public static byte[] syncRequest(String farm) {
     return new SyncFrame(SYNC_REQUEST, farm, 0, 0, 0, NONE, NONE, 0).bytes();
   }
 
-  /** A WRITE as it should be sent: NUL counted in key and content. */
+  /** Returns a well-formed WRITE frame, whose key and content include a trailing NUL. */
   public static SyncFrame write(
       String farm, int listener, int service, int backend, String key, long lastAccess) {
     byte[] text = key.getBytes(StandardCharsets.ISO_8859_1);
@@ -77,18 +77,18 @@ public record SyncFrame(
     return new SyncFrame(action, farm, listener, service, backend, key, content, other);
   }
 
-  /** The key as text, each byte a character, without the counted NUL. */
+  /** Returns the key decoded as ISO-8859-1, without a trailing NUL. */
   public String keyText() {
     String text = new String(key, StandardCharsets.ISO_8859_1);
     return text.endsWith("\0") ? text.substring(0, text.length() - 1) : text;
   }
 
-  /** The content as text. */
+  /** Returns the content field, a backend address, decoded as ISO-8859-1. */
   public String contentText() {
     return new String(content, StandardCharsets.ISO_8859_1);
   }
 
-  /** The frame with its true length. */
+  /** Encodes the frame with its correct length in the header. */
   public byte[] bytes() {
     byte[] frame = bytes(0);
     frame[3] = (byte) frame.length;
@@ -96,7 +96,7 @@ public record SyncFrame(
     return frame;
   }
 
-  /** The frame with any length in its header; Pound itself always says 5. */
+  /** Encodes the frame with an arbitrary value in the length field. Pound itself always sends 5. */
   public byte[] bytes(int len) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     ByteBuffer b = ByteBuffer.allocate(64 + name.length + key.length + content.length);
@@ -113,9 +113,9 @@ public record SyncFrame(
   }
 
   /**
-   * Takes whole frames apart.
+   * Parses a sequence of complete frames.
    *
-   * @throws IllegalArgumentException if the bytes are no frames or end within one
+   * @throws IllegalArgumentException if the bytes are malformed or end inside a frame
    */
   public static List<SyncFrame> parse(byte[] bytes) {
     ByteBuffer b = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
@@ -160,7 +160,7 @@ public record SyncFrame(
     return value;
   }
 
-  /** Several pieces one after the other. */
+  /** Concatenates the byte arrays. */
   public static byte[] concat(byte[]... pieces) {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
     for (byte[] piece : pieces) {
@@ -169,7 +169,7 @@ public record SyncFrame(
     return all.toByteArray();
   }
 
-  /** Shows the key's size only. */
+  /** Shows the key's length instead of the key, which may be secret. */
   @Override
   public String toString() {
     return "SyncFrame["

@@ -9,7 +9,10 @@ import jnr.unixsocket.UnixDatagramChannel;
 import jnr.unixsocket.UnixSocketAddress;
 import jnr.unixsocket.UnixSocketOptions;
 
-/** Hears what a service tells systemd ({@code sd_notify(3)}). Used by one thread. */
+/**
+ * Receives the notifications that a service sends to systemd ({@code sd_notify(3)}). Not
+ * thread-safe.
+ */
 public final class SystemdSocket implements AutoCloseable {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final int MAX_BYTES = 16 * 1024;
@@ -17,7 +20,10 @@ public final class SystemdSocket implements AutoCloseable {
   private final UnixDatagramChannel channel;
 
   /**
-   * @param address a path, or a name behind {@code @}, as in {@code NOTIFY_SOCKET}
+   * Binds the notification socket.
+   *
+   * @param address a path, or {@code @} followed by an abstract socket name, as in {@code
+   *     NOTIFY_SOCKET}
    */
   public SystemdSocket(String address) throws IOException {
     channel = UnixDatagramChannel.open();
@@ -27,14 +33,17 @@ public final class SystemdSocket implements AutoCloseable {
     unused = channel.setOption(UnixSocketOptions.SO_RCVTIMEO, (int) PATIENCE.toMillis());
   }
 
-  /** The next assignments that come together. */
+  /** Waits for the next datagram and returns its assignments, such as {@code READY=1}. */
   public List<String> next() throws IOException {
     ByteBuffer datagram = ByteBuffer.allocate(MAX_BYTES);
     Object unused = channel.receive(datagram);
     return List.of(StandardCharsets.UTF_8.decode(datagram.flip()).toString().split("\n"));
   }
 
-  /** The first ones from now on that have this among them. */
+  /**
+   * Receives datagrams until one contains the given assignment, and returns all assignments of that
+   * datagram.
+   */
   public List<String> until(String assignment) throws IOException {
     List<String> said = next();
     while (!said.contains(assignment)) {

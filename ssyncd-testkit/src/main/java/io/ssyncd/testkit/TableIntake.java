@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * A cluster of one without a log: what is offered is in its table when the call returns. Remembers
- * what was offered. Thread-safe.
+ * An {@link Intake} for tests that applies each offered mutation synchronously to a local {@link
+ * SessionTable}, without a Raft log. It also records the offered mutations. Thread-safe.
  */
 public final class TableIntake implements Intake {
   private static final String MEMBER = "test";
@@ -25,7 +25,7 @@ public final class TableIntake implements Intake {
   private boolean full;
   private volatile boolean labels;
 
-  /** An empty table. */
+  /** Creates an intake whose replicated state is empty. */
   public TableIntake() {
     table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
   }
@@ -40,14 +40,20 @@ public final class TableIntake implements Intake {
     return true;
   }
 
-  /** Changes the table as another member's ingest would have; counts as offered by nobody. */
+  /**
+   * Applies a mutation as if another member had committed it. The mutation is not recorded as
+   * offered.
+   */
   public synchronized void apply(Mutation mutation) {
     long index = table.appliedIndex() + 1;
     table.apply(
         index, EntryCodec.encode(new Entry.Batch(MEMBER, 1, ++sequence, List.of(mutation))));
   }
 
-  /** Leaves what a member knows of an earlier clear or purge after it has read a snapshot. */
+  /**
+   * Records that the farm, table or map was cleared or purged at the given time, without deleting
+   * records. This simulates a member that learned of the deletion from a snapshot.
+   */
   public synchronized void watermark(Scope scope, long atMs) {
     UUID request =
         new DropWatermark(DropWatermark.Target.of(scope.kind(), scope), atMs).newRequestId();
@@ -56,12 +62,18 @@ public final class TableIntake implements Intake {
         EntryCodec.encode(new Entry.Command(request, DropWatermark.NO_OP)));
   }
 
-  /** From now on everything is dropped, or nothing any more. */
+  /**
+   * Simulates a full ingest queue. While the queue is full, {@link #offer} drops every mutation and
+   * returns false.
+   */
   public synchronized void full(boolean now) {
     full = now;
   }
 
-  /** From now on all members read labels. */
+  /**
+   * Simulates a cluster in which all members support session labels, so that {@link #readsLabels}
+   * returns true.
+   */
   public void readLabels() {
     labels = true;
   }
@@ -81,17 +93,17 @@ public final class TableIntake implements Intake {
     replacements++;
   }
 
-  /** How often it was said that the process behind the source was replaced. */
+  /** Returns how often the source has reported that its process, such as Pound, was replaced. */
   public synchronized int replacements() {
     return replacements;
   }
 
-  /** All that was offered since the last call of {@link #forget}, in order. */
+  /** Returns the mutations accepted since the last call of {@link #forget}, in order. */
   public synchronized List<Mutation> offered() {
     return List.copyOf(offered);
   }
 
-  /** Forgets what was offered; the table stays. */
+  /** Clears the list of offered mutations. The replicated state is not changed. */
   public synchronized void forget() {
     offered.clear();
   }

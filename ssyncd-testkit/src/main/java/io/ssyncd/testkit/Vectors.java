@@ -7,13 +7,13 @@ import java.io.UncheckedIOException;
 import java.util.List;
 
 /**
- * Bytes captured from Pound 2.8a.15 (started with {@code -s}) and from ssyncd 1.0.0, as resources
- * {@code vectors/NAME.bin}. The number that starts a name groups them: 01 and 31 are requests for a
- * dump, 02 and 36 dumps, 10 to 28 live events, 30 to 35 writes (34 and 35 kill Pound), 50 and 51
- * what the original's pair says to each other.
+ * Protocol bytes captured from Pound 2.8a.15 (started with {@code -s}) and from the C++ ssyncd
+ * 1.0.0, stored as resources {@code vectors/NAME.bin}. Each name starts with a number: 01 and 31
+ * are session dump requests, 02 and 36 are dumps, 10 to 28 are session events, 30 to 35 are writes
+ * (34 and 35 crash Pound), and 50 and 51 are messages between the members of a legacy pair.
  */
 public final class Vectors {
-  /** Every capture of bytes, in the order of its number. */
+  /** The names of all binary captures, in numerical order. */
   public static final List<String> NAMES =
       List.of(
           "01_client_SYNC_REQUEST",
@@ -43,12 +43,18 @@ public final class Vectors {
           "50_tcp_backup_hello",
           "51_tcp_master_clear_add_update_delete");
 
-  /** The text capture: requests and replies of the original's control socket. */
+  /**
+   * The name of the text capture with requests and responses on the control socket of the C++
+   * ssyncd.
+   */
   public static final String CONTROL_PROTOCOL = "40_ctl_protocol.txt";
 
   private Vectors() {}
 
-  /** The bytes of one capture, by its name or by the number that starts it ({@code "10"}). */
+  /**
+   * Returns the bytes of a capture, given its full name or its leading number, such as {@code
+   * "10"}.
+   */
   public static byte[] bytes(String nameOrNumber) {
     for (String name : NAMES) {
       if (name.equals(nameOrNumber) || name.startsWith(nameOrNumber + "_")) {
@@ -58,7 +64,7 @@ public final class Vectors {
     throw new IllegalArgumentException("no capture " + nameOrNumber);
   }
 
-  /** The bytes of a resource of {@code vectors/}. */
+  /** Returns the contents of a file in the resource directory {@code vectors/}. */
   public static byte[] resource(String file) {
     try (InputStream in = Vectors.class.getResourceAsStream("/vectors/" + file)) {
       if (in == null) {

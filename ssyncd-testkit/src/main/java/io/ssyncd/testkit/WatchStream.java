@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a daemon applies, as it applies it: {@code watch} on its control socket. Ends when the
- * daemon does. What it tells is told on a thread of its own.
+ * A client for the {@code watch} command on a daemon's control socket, which streams changes as the
+ * daemon applies them. The listener runs on a dedicated reader thread. The stream ends when the
+ * daemon exits.
  */
 public final class WatchStream implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(WatchStream.class);
@@ -26,11 +27,16 @@ public final class WatchStream implements AutoCloseable {
   private final SocketChannel channel;
   private final CompletableFuture<Void> began = new CompletableFuture<>();
 
-  /** Hears of a session that was put into a member's table. */
+  /**
+   * Is notified of each Pound session that the watched member adds to or updates in its replicated
+   * state.
+   */
   public interface Puts {
     /**
+     * Called on the reader thread for each added or updated session.
+     *
      * @param key the session's key
-     * @param nanos {@link System#nanoTime} when the line was read here
+     * @param nanos the {@link System#nanoTime} at which this process read the event
      */
     void put(String key, long nanos);
   }
@@ -40,9 +46,9 @@ public final class WatchStream implements AutoCloseable {
   }
 
   /**
-   * Opens a stream; returns when it has begun.
+   * Opens a stream and blocks until the daemon has sent the first item.
    *
-   * @throws IOException if nobody listens
+   * @throws IOException if no daemon listens on the control socket
    */
   public static WatchStream open(Path control, Puts puts) throws IOException {
     SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);

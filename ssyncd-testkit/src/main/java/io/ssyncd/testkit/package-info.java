@@ -1,4 +1,7 @@
-/** Test support shared by the modules: real processes, network namespaces, private mounts. */
+/**
+ * Shared support for system tests: real processes, network namespaces and private mounts. Start
+ * with {@link ClusterSpec} and {@link Cluster}.
+ */
 @NullMarked
 package io.ssyncd.testkit;
 

@@ -16,7 +16,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Checks that the members' addresses resolve on this host and can connect the members. */
+/**
+ * Checks that the configured member addresses resolve on this host and are usable for connections
+ * between members.
+ */
 final class AddressCheck {
   private final LogConfig log;
   private final Map<String, HostLookup.Result> resolved = new TreeMap<>();
@@ -36,7 +39,10 @@ final class AddressCheck {
     return all;
   }
 
-  /** The wildcard address accepts loopback connections, and a timeout proves nothing. */
+  /**
+   * Returns whether the lookup result suggests a multi-host cluster. Loopback addresses, the
+   * wildcard address and timed-out lookups do not.
+   */
   private static boolean needsNetwork(HostLookup.Result result) {
     return result
         .address()
@@ -79,7 +85,10 @@ final class AddressCheck {
     return self ? checkLocal(result.address().get()) : Optional.empty();
   }
 
-  /** Asks the interfaces, because with {@code ip_nonlocal_bind} a trial bind always succeeds. */
+  /**
+   * Checks that a local interface has the address. A trial bind is not used, because it always
+   * succeeds with {@code ip_nonlocal_bind}.
+   */
   private Optional<Warning> checkLocal(InetAddress address) {
     try {
       if (address.isLoopbackAddress()
@@ -100,7 +109,10 @@ final class AddressCheck {
     }
   }
 
-  /** Returns {@code 10.0.0.1:7777}, followed by the configured host name if there is one. */
+  /**
+   * Returns this member's address, such as {@code 10.0.0.1:7777}, followed by the configured host
+   * name if there is one.
+   */
   String ownAddress() {
     return describe(log.self(), resultOf(log.member()));
   }

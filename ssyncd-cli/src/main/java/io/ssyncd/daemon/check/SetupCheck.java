@@ -10,7 +10,7 @@ import io.ssyncd.sink.nft.NftEndpoints;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds setups that the file allows but that cannot work on this host. It changes nothing. */
+/** Finds settings that are valid but cannot work on this host. The check is read-only. */
 public final class SetupCheck {
   private final Settings settings;
   private final LogConfig log;
@@ -34,7 +34,10 @@ public final class SetupCheck {
     return all;
   }
 
-  /** Returns one sentence that says what this member will replicate and where it listens. */
+  /**
+   * Returns a short description of what this member will replicate and which addresses it listens
+   * on.
+   */
   public String summary() {
     List<String> subjects = new ArrayList<>();
     feeds().forEach(feed -> subjects.add(describe(feed)));
@@ -62,7 +65,10 @@ public final class SetupCheck {
     return "%s %s. It listens on %s.".formatted(log.member(), role, listens);
   }
 
-  /** A witness opens no feeds, although it usually shares the balancers' file. */
+  /**
+   * Returns the configured farms, tables and maps. The list is empty on a witness, which only votes
+   * even if it shares the balancers' configuration file.
+   */
   private List<Feed> feeds() {
     return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());
   }

@@ -1,6 +1,7 @@
 /**
- * Compares a valid configuration with this host, for {@code ssyncd --check} and the start. The
- * results describe one moment, so they are printed or logged and never reach {@code status}.
+ * Checks a valid configuration against this host, for {@code ssyncd --check} and at startup. The
+ * results are not refreshed, so they are only printed or logged and never appear in {@code
+ * ssyncdctl status}. Start with {@link SetupCheck}.
  */
 @NullMarked
 package io.ssyncd.daemon.check;

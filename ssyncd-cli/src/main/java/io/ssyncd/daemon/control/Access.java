@@ -15,32 +15,39 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who asks, as the kernel says it, and what that allows: nobody can claim to be another. Which
- * verbs is for {@link Role#mayUse} to say, which keys for {@link Masked}.
+ * The identity and permissions of a control socket client. The kernel supplies the identity, so a
+ * client cannot forge it. {@link Role#mayUse} decides which commands are allowed, and {@link
+ * Masked} decides which session keys are visible.
  *
- * @param user a name, or a number where it has none
- * @param role that of the socket; root and the user whose process this is, who could read the
- *     daemon's memory as well, have the highest by every socket
+ * @param user the user name, or the numeric ID if the user has no name
+ * @param role the role of the socket that the client used; root and the daemon's user always get
+ *     the highest role, because they could read the daemon's memory anyway
  */
 public record Access(String user, Role role) {
-  /** Somebody of whom nothing is known, and who is told no secrets. */
+  /**
+   * The credentials of an unidentified client, which has read-only access and may not see secret
+   * session keys.
+   */
   static final Access NOBODY = new Access("nobody", Role.VIEWERS);
 
-  /** Who may see secrets, in words. */
+  /** Names the users who may see secret session keys, for error messages. */
   static final String SEE_SECRETS = "root, the daemon's user and the group in control.secrets";
 
   private static final Logger log = LoggerFactory.getLogger(Access.class);
 
-  /** Looked up once: where a directory service is asked for this name, that can take long. */
+  /** The root user, cached because a lookup through a directory service can be slow. */
   private static volatile @Nullable UserPrincipal root;
 
-  /** Who connected a channel of a Unix socket (SO_PEERCRED, unix(7)). */
+  /** Returns the credentials of the peer of a Unix socket connection (SO_PEERCRED, see unix(7)). */
   static Access of(SocketChannel channel, Role socket) throws IOException {
     String name = channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName();
     return new Access(name, isOwner(name) ? Role.SECRETS : socket);
   }
 
-  /** Whether it is root or the user whose process this is, and not somebody of a group. */
+  /**
+   * Returns whether the client is root or the daemon's own user, as opposed to a member of an
+   * authorized group.
+   */
   public boolean isOwner() {
     return role == Role.SECRETS && isOwner(user);
   }
@@ -69,10 +76,10 @@ public record Access(String user, Role role) {
   }
 
   /**
-   * To be asked before sessions are added that somebody brings: whoever counts them then knows
-   * which were there before.
+   * Must be called before adding client-supplied sessions, because a client could test guesses of
+   * secret keys by watching the session count.
    *
-   * @throws NotPermittedException if there are secrets that he may not see
+   * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
   public void requireMayAdd(SyncNode to) throws NotPermittedException {
     if (Masked.withoutRevealing(to::isSecret, SessionJson.on(to), this).withholdsAny(to.table())) {
@@ -83,7 +90,7 @@ public record Access(String user, Role role) {
     }
   }
 
-  /** Whether keys that are secrets may be seen, and compared with others. */
+  /** Returns whether the client may see and search secret session keys. */
   boolean seesSecrets() {
     return role == Role.SECRETS;
   }

@@ -8,9 +8,8 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * Keeps a question until this node has heard of a leader: scripts start the daemon and ask it at
- * once what it is. Nobody waits later than 10 s after the start: then there is no leader, and the
- * answer says that.
+ * Delays a request until this member knows a leader, because scripts query the role immediately
+ * after starting the daemon. From 10 s after startup, requests are passed on without waiting.
  */
 final class AwaitLeader implements Verb {
   private static final Duration MOST = Duration.ofSeconds(10);

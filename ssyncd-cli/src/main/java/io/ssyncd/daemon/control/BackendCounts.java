@@ -15,11 +15,11 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * How many sessions each backend has. Counted at most once a second, whoever asks how often: two
- * million sessions take a good part of one. Thread-safe.
+ * Counts the sessions of each backend. The result is cached for at least one second, because
+ * counting two million sessions takes much of a second. Thread-safe.
  */
 final class BackendCounts {
-  /** Rows that are told; the largest. */
+  /** The maximum number of rows returned. The backends with the most sessions are kept. */
   static final int MAX_ROWS = 1_000;
 
   private static final Duration LEAST_AGE = Duration.ofSeconds(1);
@@ -39,7 +39,9 @@ final class BackendCounts {
   private Collection<Count> counted = List.of();
 
   /**
-   * @param json what is told of them, as it is when somebody asks
+   * Creates the counter.
+   *
+   * @param json supplies an up-to-date record formatter for each request
    */
   BackendCounts(Supplier<TableView> table, Supplier<SessionJson> json) {
     this.table = table;
@@ -47,17 +49,17 @@ final class BackendCounts {
   }
 
   /**
-   * What was counted.
+   * The session counts of the backends.
    *
-   * @param rows items of {@code top}, by sessions, most first
-   * @param more how many rows there are beside these
+   * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
+   * @param more the number of omitted rows
    */
   record Counts(List<ObjectNode> rows, long more) {}
 
-  /** Where sessions of a scope are sent; what they have in common. */
+  /** The key by which sessions are grouped: their farm or map, service and backend. */
   private record Backend(Scope scope, Fields part, Fields target) {}
 
-  /** A backend: one of its sessions, and how many there are. */
+  /** The number of sessions of one backend, with one sample session that identifies the backend. */
   private static final class Count {
     private final SessionRecord one;
     private long sessions;
@@ -85,7 +87,7 @@ final class BackendCounts {
       for (SessionRecord record : table.records(scope)) {
         Fields target = json.targetAsKept(record);
         if (target.isEmpty()) {
-          break; // none of its kind has one
+          break; // Records of this kind have no backend, so skip the whole table.
         }
         counts.computeIfAbsent(
                 new Backend(scope, json.partAsKept(record.key()), target),
@@ -96,7 +98,10 @@ final class BackendCounts {
     return List.copyOf(counts.values());
   }
 
-  /** Sessions that are kept by another number for the same backend are in one row. */
+  /**
+   * Builds the rows, merging sessions that are stored under different identifiers of the same
+   * backend.
+   */
   private Counts shown(SessionJson as) {
     Map<Backend, Long> sessions = new HashMap<>();
     for (Count count : counted) {

@@ -9,25 +9,27 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which changes a client of {@code watch} wants to hear of; what it does not name it wants any of.
+ * Selects the changes that a {@code ssyncdctl watch} client receives. An empty criterion matches
+ * everything.
  *
- * @param kind such as http
- * @param scope this farm or table
- * @param who this client: its key or its address
- * @param operations of put, delete, clear and restored
+ * @param kind the record kind, such as http
+ * @param scope the name of a farm, table or map
+ * @param who a session key or client address
+ * @param operations any of put, delete, clear and restored
  */
 record ChangeFilter(
     Optional<Kind> kind, Optional<String> scope, Optional<Needle> who, Set<String> operations) {
   private static final Set<String> OPERATIONS = Set.of("put", "delete", "clear", "restored");
 
-  /** Every change. */
+  /** The filter that matches every change. */
   static final ChangeFilter ALL =
       new ChangeFilter(Optional.empty(), Optional.empty(), Optional.empty(), Set.of());
 
   /**
-   * What a request asks for with {@code kind}, {@code scope}, {@code who} and {@code ops}.
+   * Builds a filter from the request fields {@code kind}, {@code scope}, {@code who} and {@code
+   * ops}.
    *
-   * @param masked what who asks may know
+   * @param masked prevents unauthorized clients from searching secret keys
    */
   static ChangeFilter of(ObjectNode request, Masked masked) {
     Set<String> operations = new TreeSet<>();
@@ -53,7 +55,7 @@ record ChangeFilter(
     return word;
   }
 
-  /** A change of one record. */
+  /** Returns whether a change to a single record matches this filter. */
   boolean wants(String operation, SessionKey key) {
     return wantsOperation(operation)
         && wantsScope(key.kind(), key.scopeName())
@@ -61,15 +63,19 @@ record ChangeFilter(
   }
 
   /**
-   * A change of many records: a client that waits for one of them hears of it as well.
+   * Returns whether a bulk change, such as a clear, matches this filter. The key or address
+   * criterion is ignored.
    *
-   * @param name of the farm or table; null if it is all of the kind
+   * @param name the affected farm or table, or null if all records of the kind are affected
    */
   boolean wants(String operation, Kind itsKind, @Nullable String name) {
     return wantsOperation(operation) && wantsScope(itsKind, name);
   }
 
-  /** A change of everything. */
+  /**
+   * Returns whether a change that affects all records, such as a snapshot restore, matches this
+   * filter.
+   */
   boolean wants(String operation) {
     return wantsOperation(operation);
   }

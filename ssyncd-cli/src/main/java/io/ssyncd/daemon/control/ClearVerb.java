@@ -11,8 +11,8 @@ import java.io.IOException;
 import java.util.SortedMap;
 
 /**
- * {@code clear}: the document names what went out of this host's tables as well, as {@code
- * emptied}.
+ * Handles the {@code clear} request, which deletes replicated records. The response field {@code
+ * emptied} counts the records that were also removed from this host's tables.
  */
 final class ClearVerb implements Verb {
   private final SyncNode node;

@@ -18,14 +18,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One client: its request, and the lines of the reply. Used by one thread, but for {@link
- * #waitedLongerThan}, {@link #leave} and {@link #close}.
+ * One control socket connection, which reads a request and writes the response lines. Confined to
+ * one thread, except for {@link #waitedLongerThan}, {@link #leave} and {@link #close}.
  */
 final class ControlConnection implements Reply, AutoCloseable {
   /** Items are sent in chunks of about this size. */
   private static final int CHUNK_BYTES = 32 * 1024;
 
-  /** So much of what says {@link #isEnough} is taken at a time. */
+  /** The number of bytes that {@link #isEnough} reads and discards per call. */
   private static final int ENOUGH_BYTES = 64;
 
   private static final Logger log = LoggerFactory.getLogger(ControlConnection.class);
@@ -35,16 +35,19 @@ final class ControlConnection implements Reply, AutoCloseable {
   private final ObjectMapper json;
   private final ByteArrayOutputStream pending = new ByteArrayOutputStream(CHUNK_BYTES);
 
-  /** {@link System#nanoTime()} of the moment the client is being waited for since; 0: it is not. */
+  /**
+   * The {@link System#nanoTime()} at which the current blocking read or write began, or 0 if none
+   * is in progress.
+   */
   private volatile long waitingSince;
 
-  /** What came with the request, but behind it. */
+  /** The bytes that were read together with the request line but follow its newline. */
   private ByteBuffer behind = ByteBuffer.allocate(0);
 
-  /** Whether it is the request that is being waited for. */
+  /** True until the request line has been read. */
   private volatile boolean asking = true;
 
-  /** Ends an answer that lasts; null if this one does not. */
+  /** Stops a long-lived streaming response. Null if the response is not long-lived. */
   private volatile @Nullable Runnable end;
 
   private volatile boolean leaves;
@@ -56,7 +59,8 @@ final class ControlConnection implements Reply, AutoCloseable {
   }
 
   /**
-   * The request without its newline; empty if the client left, or was told that it was too long.
+   * Reads the request line without its newline. Returns empty if the client disconnected, or if the
+   * request was too long and an error was sent.
    */
   Optional<byte[]> readRequest(int most) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(most);
@@ -99,17 +103,23 @@ final class ControlConnection implements Reply, AutoCloseable {
     end = toEnd;
   }
 
-  /** Whether its place can be had. */
+  /** Returns whether this connection can be evicted to admit a newer client. */
   boolean canLeave() {
     return end != null && !leaves;
   }
 
-  /** Whether its place was given to another: it is there only until its client was told so. */
+  /**
+   * Returns whether this connection was evicted. An evicted connection stays open only until its
+   * client has been notified.
+   */
   boolean leaves() {
     return leaves;
   }
 
-  /** Ends the answer, which has to be one that lasts. */
+  /**
+   * Stops the response to free a connection slot. The response must have been marked with {@link
+   * #lasts}.
+   */
   void leave() {
     leaves = true;
     Objects.requireNonNull(end).run();
@@ -128,7 +138,10 @@ final class ControlConnection implements Reply, AutoCloseable {
     }
   }
 
-  /** The bytes behind the request; a client that stands still for too long is cut off. */
+  /**
+   * Reads the bytes that follow the request line. A client that stalls for too long is
+   * disconnected.
+   */
   private final class Body extends InputStream {
     @Override
     public int read() throws IOException {
@@ -202,7 +215,10 @@ final class ControlConnection implements Reply, AutoCloseable {
     waitingSince = 0;
   }
 
-  /** Whether the client has been waited for too long: for its whole request, or to read on. */
+  /**
+   * Returns whether the client has taken too long to send its request, or has stalled for too long
+   * afterwards.
+   */
   boolean waitedLongerThan(Duration forRequest, Duration forReading) {
     Duration most = asking || leaves ? forRequest : forReading;
     long since = waitingSince;

@@ -28,27 +28,40 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Listens on the control socket of a {@link Role} and gives each request that the role may make to
- * {@link Requests}, a thread a connection, at most {@value #MAX_CONNECTIONS} at once. An answer
- * that lasts, as that of a forgotten {@code watch}, gives way to a newer client.
+ * Listens on the Unix control socket of one {@link Role} and passes permitted requests to {@link
+ * Requests}. Each connection has its own thread, with at most {@value #MAX_CONNECTIONS} at once. At
+ * the limit, a long-lived response, such as a forgotten {@code ssyncdctl watch}, is evicted to
+ * admit a new client.
  */
 public final class ControlSocket implements AutoCloseable {
-  /** Connections at once; one more is told to try again, and from twice as many on cut off. */
+  /**
+   * The limit on concurrent connections. Clients above the limit are asked to retry; at twice the
+   * limit, new connections are closed at once.
+   */
   public static final int MAX_CONNECTIONS = 32;
 
-  /** A request of more bytes is refused. */
+  /** Larger requests are refused. */
   public static final int MAX_REQUEST_BYTES = 64 * 1024;
 
-  /** A client that reads nothing of its answer for so long is cut off. */
+  /** A client that stops reading its response for this long is disconnected. */
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  /** A request that is not whole after so long is cut off: it keeps the place of another. */
+  /**
+   * A client that has not sent a complete request within this time is disconnected to free its
+   * connection slot.
+   */
   static final Duration REQUEST_PATIENCE = Duration.ofSeconds(5);
 
-  /** After a failure to accept, such as too many open files: the next one fails as well. */
+  /**
+   * The pause after a failed accept, because errors such as "too many open files" would repeat
+   * immediately.
+   */
   private static final Duration ACCEPT_PAUSE = Duration.ofSeconds(1);
 
-  /** Who may connect where a role has a socket of its own. */
+  /**
+   * The file mode of the additional sockets for the groups in {@code control.viewers} and {@code
+   * control.secrets}.
+   */
   static final Set<PosixFilePermission> GROUPS = PosixFilePermissions.fromString("rw-rw----");
 
   private static final Logger log = LoggerFactory.getLogger(ControlSocket.class);
@@ -65,19 +78,19 @@ public final class ControlSocket implements AutoCloseable {
   private volatile boolean closed;
   private String lastFailure = "";
 
-  /** Those that are there, the oldest first. */
+  /** The open connections, oldest first. */
   private final Collection<ControlConnection> open = new ConcurrentLinkedQueue<>();
 
   private final ScheduledExecutorService reaper =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("control-reaper"));
 
   /**
-   * Opens the socket of {@link Role#GROUP}.
+   * Opens the main control socket, which has the role {@link Role#GROUP}.
    *
-   * @param path its directory is made if missing; a socket that a dead daemon left is replaced
-   * @param mode who may connect
-   * @param group the group that owns socket and directory; empty for the daemon's own
-   * @throws IOException if the path is something else than a socket, or a living daemon's; names it
+   * @param path the socket path; a missing directory is created and a stale socket is replaced
+   * @param mode the socket's file permissions
+   * @param group the group that owns the socket and its directory, or empty for the daemon's group
+   * @throws IOException if the path is not a socket or belongs to a running daemon
    */
   public ControlSocket(
       Path path, Set<PosixFilePermission> mode, Optional<String> group, Requests requests)
@@ -85,7 +98,7 @@ public final class ControlSocket implements AutoCloseable {
     this(Role.GROUP, path, mode, group, requests, REQUEST_PATIENCE, PATIENCE);
   }
 
-  /** Opens that of another role, for its group alone. */
+  /** Opens the additional socket of a role, accessible to the given Unix group. */
   ControlSocket(Role role, Path control, String group, Requests requests) throws IOException {
     this(
         role,
@@ -116,7 +129,7 @@ public final class ControlSocket implements AutoCloseable {
     this.server = SocketFile.listen(role, this.path, mode, group);
   }
 
-  /** Begins to answer. */
+  /** Starts accepting connections. */
   public void start() {
     Threads.startDaemon("control-accept", this::accept);
     long period = Math.max(10, Math.min(requestPatience.toMillis(), patience.toMillis()) / 4);
@@ -149,13 +162,13 @@ public final class ControlSocket implements AutoCloseable {
 
   private void serve(ControlConnection connection, boolean room) {
     try (connection) {
-      // The request is read even if it is refused: closing over unread bytes would take the answer
-      // back from the client.
+      // Read the request even if it will be refused, because closing with unread input could reset
+      // the connection and lose the response.
       Optional<byte[]> line = connection.readRequest(MAX_REQUEST_BYTES);
       if (line.isEmpty()) {
         return;
       }
-      // Meanwhile others may have gone.
+      // Check the limit again, because other clients may have disconnected since the accept.
       if (!room && !hasRoom() && !oneLeaves()) {
         connection.error(
             Exit.TRY_AGAIN,
@@ -205,7 +218,10 @@ public final class ControlSocket implements AutoCloseable {
     return open.stream().filter(one -> !one.leaves()).count() <= MAX_CONNECTIONS;
   }
 
-  /** Has the oldest answer that lasts end; false if there is none. */
+  /**
+   * Evicts the oldest connection with a long-lived response. Returns false if there is no such
+   * connection.
+   */
   private boolean oneLeaves() {
     synchronized (open) {
       Optional<ControlConnection> oldest =
@@ -215,7 +231,7 @@ public final class ControlSocket implements AutoCloseable {
     }
   }
 
-  /** Others may connect from now on; those that have may stay. */
+  /** Changes the socket's file mode and group. Existing connections stay open. */
   synchronized void admit(Set<PosixFilePermission> others, Optional<String> newGroup)
       throws IOException {
     SocketFile.admit(role, path, others, newGroup);
@@ -228,7 +244,9 @@ public final class ControlSocket implements AutoCloseable {
     renew();
   }
 
-  /** Somebody who tidies up /run must not make the daemon unreachable. */
+  /**
+   * Re-creates a deleted socket file, so that a cleanup of /run cannot make the daemon unreachable.
+   */
   private synchronized void renew() {
     if (closed || Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;

@@ -13,7 +13,10 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The control socket, and one beside it for each other role that a group has. */
+/**
+ * Owns the main control socket and the additional sockets for the groups in {@code control.viewers}
+ * and {@code control.secrets}.
+ */
 public final class ControlSockets implements StatusPart, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ControlSockets.class);
 
@@ -24,9 +27,9 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
   private volatile Settings.Control control;
 
   /**
-   * Opens them.
+   * Opens all configured control sockets.
    *
-   * @throws IOException as {@link ControlSocket} does
+   * @throws IOException if a socket cannot be created
    */
   public ControlSockets(Settings.Control control, Requests requests) throws IOException {
     this.control = control;
@@ -49,21 +52,25 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         SocketFile.removeStale(role.socket(place));
       } catch (IOException e) {
-        log.warn("{}", e.getMessage()); // nobody needs that place
+        log.warn(
+            "{}",
+            e
+                .getMessage()); // A warning is enough, because the daemon does not use this socket
+                                // path.
       }
     }
   }
 
-  /** Begins to answer. */
+  /** Starts accepting connections on all sockets. */
   public void start() {
     first.start();
     others.values().forEach(ControlSocket::start);
   }
 
   /**
-   * Others may ask from now on, at the same place.
+   * Applies new permissions and groups. The socket paths do not change.
    *
-   * @throws IOException if a socket cannot be made as it is to be; that one stays as it was
+   * @throws IOException if a socket cannot be updated; that socket keeps its previous settings
    */
   public synchronized void exchange(Settings.Control next) throws IOException {
     first.admit(next.mode(), next.group());

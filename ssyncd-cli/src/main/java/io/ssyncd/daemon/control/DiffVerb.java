@@ -11,8 +11,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers {@code diff}: the document of {@code diff -o json}, version 1, is a contract with
- * scripts.
+ * Handles the {@code diff} request, which compares the records of two members. Scripts depend on
+ * the JSON response (version 1), so the format must stay compatible.
  */
 final class DiffVerb implements Verb {
   private static final int MOST = 100;

@@ -7,16 +7,19 @@ import io.ssyncd.node.DigestReport;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** The document of {@code digest -o json}, version 1: a contract with scripts. */
+/**
+ * Builds the output of {@code ssyncdctl digest -o json}. Scripts depend on this format (version 1),
+ * so it must stay compatible.
+ */
 final class DigestJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private DigestJson() {}
 
   /**
-   * The document.
+   * Converts a digest report to JSON.
    *
-   * @param shown how a digest is told
+   * @param shown converts each digest to the text that the client may see
    */
   static ObjectNode of(DigestReport report, UnaryOperator<String> shown) {
     ObjectNode node = JSON.objectNode();
@@ -56,7 +59,10 @@ final class DigestJson {
     return digest == null ? null : shown.apply(digest);
   }
 
-  /** What {@code digest} exits with: a member that cannot be compared is worth another try. */
+  /**
+   * Returns the exit code of {@code ssyncdctl digest}. If no digests differ but a member could not
+   * be compared, the code means "try again".
+   */
   static int exit(DigestReport report) {
     if (report.differs()) {
       return Exit.REFUSED;

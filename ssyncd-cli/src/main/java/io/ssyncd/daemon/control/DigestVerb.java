@@ -7,7 +7,10 @@ import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 import java.util.concurrent.ExecutionException;
 
-/** {@code digest}: answers with the comparison of {@link DigestJson}. */
+/**
+ * Handles the {@code digest} request, which compares checksums of the replicated state across the
+ * members.
+ */
 final class DigestVerb implements Verb {
   private final SyncNode node;
 

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code drain}: hands leadership on, waits until another member serves, then ends the daemon.
- * Nothing is ended when nobody can take over, or does not in time, or when the rest would be
- * without a majority; unless it is forced.
+ * Handles the {@code drain} request: transfers leadership, waits until another member serves, and
+ * stops the daemon. Unless forced, the daemon keeps running if no member takes over in time or if
+ * stopping would break the quorum.
  */
 final class DrainVerb implements Verb {
   private static final Logger log = LoggerFactory.getLogger(DrainVerb.class);
@@ -26,7 +26,9 @@ final class DrainVerb implements Verb {
   private final Runnable quit;
 
   /**
-   * @param quit ends the daemon; returns at once
+   * Creates the handler.
+   *
+   * @param quit starts the daemon's shutdown without blocking
    */
   DrainVerb(SyncNode node, Duration delay, Runnable quit) {
     this.node = node;
@@ -69,11 +71,11 @@ final class DrainVerb implements Verb {
               .put("successor", successor)
               .put("forced", obstacle.orElse(null)));
     } finally {
-      quit.run(); // also if the client did not wait for the answer
+      quit.run(); // Stop the daemon even if the client disconnected before the response.
     }
   }
 
-  /** Why this node had better stay; empty if nothing speaks against its end. */
+  /** Returns the reason why stopping this member is unsafe, or empty if stopping is safe. */
   private static Optional<String> obstacle(NodeStatus status) {
     List<MemberStatus> others =
         status.members().stream()

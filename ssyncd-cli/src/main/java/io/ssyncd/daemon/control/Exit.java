@@ -1,50 +1,64 @@
 package io.ssyncd.daemon.control;
 
-/** Exit codes of {@code ssyncdctl} and {@code ssyncd}: sysexits, and the four of {@code status}. */
+/**
+ * The exit codes of {@code ssyncdctl} and {@code ssyncd}. Codes from 64 upwards follow sysexits.h;
+ * the low codes report cluster health or an empty search.
+ */
 public final class Exit {
-  /** Done; for {@code status} and {@code health}: healthy. */
+  /** The command succeeded. For {@code status} and {@code health}, the cluster is healthy. */
   public static final int OK = 0;
 
-  /** {@code find}, {@code history}: nobody of that key or address, as with grep. */
+  /**
+   * No record matches the given key or address. Like grep, {@code find} and {@code history} then
+   * exit with 1.
+   */
   public static final int NOT_FOUND = 1;
 
-  /** {@code status}, {@code health}: a majority is in reach, but something is wrong. */
+  /**
+   * Returned by {@code status} and {@code health} if the cluster has a quorum but is not healthy.
+   */
   public static final int DEGRADED = 1;
 
-  /** {@code status}, {@code health}: no majority is in reach. */
+  /** Returned by {@code status} and {@code health} if no quorum is reachable. */
   public static final int NO_QUORUM = 2;
 
-  /** {@code status}, {@code health}: no daemon answers. */
+  /** Returned by {@code status} and {@code health} if the daemon is not running. */
   public static final int NOT_RUNNING = 3;
 
-  /** {@code status}, {@code health}: the daemon answers, but not with its status. */
+  /**
+   * Returned by {@code status} and {@code health} if the status request failed, for example by
+   * timeout or denied permission.
+   */
   public static final int UNKNOWN = 4;
 
-  /** The command was not understood (EX_USAGE). */
+  /** The command line or request is invalid (EX_USAGE). */
   public static final int USAGE = 64;
 
-  /** Something was refused or mismatched (EX_DATAERR). */
+  /** The request or some records were refused, or a comparison found differences (EX_DATAERR). */
   public static final int REFUSED = 65;
 
   /** A file cannot be read (EX_NOINPUT). */
   public static final int NO_INPUT = 66;
 
-  /** No daemon answers (EX_UNAVAILABLE). */
+  /** The daemon is not running (EX_UNAVAILABLE). */
   public static final int ABSENT = 69;
 
-  /** A bug (EX_SOFTWARE). */
+  /** An internal error occurred (EX_SOFTWARE). */
   public static final int INTERNAL = 70;
 
-  /** A file exists, or cannot be made (EX_CANTCREAT). */
+  /** The output file already exists or cannot be created (EX_CANTCREAT). */
   public static final int CANNOT_CREATE = 73;
 
-  /** Not now: no quorum, or somebody else is at it (EX_TEMPFAIL). */
+  /**
+   * A temporary failure occurred, such as no quorum or a conflicting operation in progress
+   * (EX_TEMPFAIL).
+   */
   public static final int TRY_AGAIN = 75;
 
-  /** The socket may not be used by this user (EX_NOPERM). */
+  /** The user lacks permission for the control socket, command or file (EX_NOPERM). */
   public static final int NO_PERMISSION = 77;
 
-  /** The configuration does not allow it (EX_CONFIG). */
+  /** The configuration is invalid or does not allow the operation (EX_CONFIG). */
   public static final int CONFIGURATION = 78;
 
   private Exit() {}

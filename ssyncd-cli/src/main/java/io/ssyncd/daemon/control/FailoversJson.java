@@ -6,8 +6,8 @@ import io.ssyncd.node.LeaderChange;
 import java.util.List;
 
 /**
- * The part {@code failovers} of {@code status -o json} and {@code top -o json}: the last changes of
- * leader that this node saw, the newest first.
+ * Builds the {@code failovers} array in the JSON output of {@code status} and {@code top}: the
+ * recent leader changes that this member observed, newest first.
  */
 final class FailoversJson {
   private FailoversJson() {}

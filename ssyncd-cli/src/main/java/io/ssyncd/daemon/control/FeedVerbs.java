@@ -11,7 +11,10 @@ import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.util.Map;
 
-/** {@code start} and {@code stop}: which feeds the leader ingests, whoever leads. */
+/**
+ * Handles the {@code start} and {@code stop} requests, which turn replication of a farm, the
+ * xt_recent tables or the nftables maps on or off for the whole cluster.
+ */
 final class FeedVerbs {
   private final SyncNode node;
 
@@ -26,7 +29,8 @@ final class FeedVerbs {
   private void start(ObjectNode request, Reply reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     Feed feed = new Kinds(node.kinds()).feed(request);
-    // A name that a terminal would obey is nobody's farm; one that is there can be stopped.
+    // Reject control characters, which could act as terminal escapes. Only start checks this, so an
+    // existing farm with such a name can still be stopped.
     if (feed.name().chars().anyMatch(Character::isISOControl)) {
       throw new IllegalArgumentException(
           "a farm name must not contain control characters: " + Shown.text(feed.name()));
@@ -40,10 +44,13 @@ final class FeedVerbs {
     commit(new Operation.StopFeed(feed), feed.kind(), reply);
   }
 
-  /** Says whether no feed of that kind ran before: the old tool does so in its answer. */
+  /**
+   * Commits the operation. The response field {@code first} is true if nothing of this record kind
+   * was being replicated before, which the legacy output format needs.
+   */
   private void commit(Operation operation, Kind kind, Reply reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    // By what is applied: to open a feed, or to close one, takes longer.
+    // Use the applied replicated state, because the local connections open and close with a delay.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     Wish.granted(node.execute(operation));
     reply.result(Exit.OK, JsonNodeFactory.instance.objectNode().put("first", first));

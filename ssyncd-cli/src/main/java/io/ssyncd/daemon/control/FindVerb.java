@@ -21,8 +21,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code find} and {@code history}: where a client is stuck, and which entries of the log put it
- * there. Their documents, version 1, are contracts with scripts.
+ * Handles the {@code find} and {@code history} requests, which show a client's current records and
+ * the log entries that changed them. Scripts depend on the JSON responses (version 1), so the
+ * formats must stay compatible.
  */
 final class FindVerb {
   private static final int CHANGES = 50;
@@ -72,7 +73,10 @@ final class FindVerb {
     reply.result(exit(found, masked), masked.noting(document));
   }
 
-  /** Who may not have all keys compared is not told that there is nobody. */
+  /**
+   * Returns the exit code of a search. An empty result gives "no permission" instead of "not found"
+   * if secret keys were skipped.
+   */
   private static int exit(List<?> found, Masked masked) {
     if (!found.isEmpty()) {
       return Exit.OK;
@@ -80,7 +84,10 @@ final class FindVerb {
     return masked.skipped() ? Exit.NO_PERMISSION : Exit.NOT_FOUND;
   }
 
-  /** Null where the log does not tell: it was so before the log begins. */
+  /**
+   * Adds the log index and time of a change. Both are null if the change is older than the retained
+   * Raft log.
+   */
   private static ObjectNode put(ObjectNode to, @Nullable RecordChange change) {
     return change == null
         ? to.putNull("index").putNull("at")

@@ -5,7 +5,10 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.FollowedSinks;
 
-/** The part {@code materialise} of {@code status -o json}: sinks kept current by a follower. */
+/**
+ * Builds the {@code materialise} section of the JSON status. The section reports standby sync, a
+ * follower's continuous writing of replicated records to its local proxy and kernel.
+ */
 final class FollowedJson {
   private FollowedJson() {}
 

@@ -16,8 +16,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A planned handover: waits until the target is ready, transfers leadership, and can wait until the
- * new leader serves. The client receives each step as an item.
+ * Performs a planned leadership transfer (Ongaro's dissertation, section 3.10). Waits until the
+ * target is ready, transfers leadership, and optionally waits until the new leader serves. Each
+ * step is streamed to the control client.
  */
 final class HandOver {
   private static final int SECONDS = 60;
@@ -34,8 +35,11 @@ final class HandOver {
   private long lastStepNanos;
 
   /**
-   * @param delay as {@link ServicePart#delay}
-   * @param request may have {@code timeoutSeconds}, which applies to each wait, and {@code force}
+   * Reads the handover options from a request.
+   *
+   * @param delay the extra time that services such as datasets need for a handover
+   * @param request may contain {@code force} and {@code timeoutSeconds}, which applies to each wait
+   *     separately
    */
   HandOver(SyncNode node, Duration delay, ObjectNode request) {
     this.node = node;
@@ -47,7 +51,10 @@ final class HandOver {
     }
   }
 
-  /** Returns the objection to the target that {@code force} overruled; null if there was none. */
+  /**
+   * Returns the reason of the failed readiness check that {@code --force} overrode, or null if no
+   * check failed.
+   */
   @Nullable String overruled() {
     return overruled;
   }
@@ -88,7 +95,10 @@ final class HandOver {
     Wish.transferred(node.transfer(check.target()), delay, reply);
   }
 
-  /** Also repeats an unchanged step, because the write fails if the client has disconnected. */
+  /**
+   * Sends a progress step to the client. An unchanged step is repeated every second, so that a
+   * failed write reveals a disconnected client.
+   */
   private void report(String step, Reply reply) throws IOException {
     if (!step.equals(lastStep) || System.nanoTime() - lastStepNanos >= SAY_AGAIN.toNanos()) {
       reply.step(step);
@@ -98,9 +108,9 @@ final class HandOver {
   }
 
   /**
-   * Gives up leadership if this member has it, and waits until another member serves.
+   * Gives up leadership if this member is the leader, and waits until another member serves.
    *
-   * @return the member that serves
+   * @return the name of the new leader
    * @throws LogUnavailableException if no other member serves in time
    */
   String await(Reply reply)
@@ -142,7 +152,7 @@ final class HandOver {
     }
   }
 
-  /** Another member that leads; empty if there is none. */
+  /** Returns the leader, or empty if no leader is known or this member is the leader. */
   private static Optional<MemberStatus> leader(NodeStatus status) {
     return status.members().stream()
         .filter(member -> member.name().equals(status.leader()))

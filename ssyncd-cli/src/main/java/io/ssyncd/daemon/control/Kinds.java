@@ -13,7 +13,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The kinds of records that this daemon is set up for, and which of them a request names. */
+/**
+ * Holds the record kinds (such as http, recent and nft) configured in this daemon, and parses
+ * references to them in control requests.
+ */
 final class Kinds {
   private final Map<Kind, EndpointFactory> all = new EnumMap<>(Kind.class);
 
@@ -21,7 +24,7 @@ final class Kinds {
     factories.forEach(factory -> all.put(factory.kind(), factory));
   }
 
-  /** What knows a kind; null if this daemon is not set up for it. */
+  /** Returns the factory for a record kind, or null if the kind is not configured. */
   @Nullable EndpointFactory get(Kind kind) {
     return all.get(kind);
   }
@@ -30,12 +33,15 @@ final class Kinds {
     return all.keySet();
   }
 
-  /** What {@code kind} says. */
+  /** Returns the record kind named in the request's {@code kind} field. */
   Kind kind(ObjectNode request) {
     return kind(request.path("kind").asText());
   }
 
-  /** The farm or table; null if the request means all of its kind. */
+  /**
+   * Returns the farm, table or map named in the request, or null if the request covers all records
+   * of its kind.
+   */
   @Nullable Scope scope(ObjectNode request) {
     return request.hasNonNull("scope")
         ? new Scope(kind(request), request.path("scope").asText())
@@ -48,9 +54,10 @@ final class Kinds {
   }
 
   /**
-   * The kind of that word.
+   * Returns the record kind with the given name.
    *
-   * @throws IllegalArgumentException if there is none here; says which there are
+   * @throws IllegalArgumentException if no such kind is configured; the message lists the valid
+   *     names
    */
   Kind kind(String word) {
     for (Kind kind : all.keySet()) {
@@ -62,7 +69,7 @@ final class Kinds {
         "the record kind must be " + words(" or ") + ", not " + Shown.text(word));
   }
 
-  /** Their words: {@code http, recent or nft}. */
+  /** Lists the configured record kinds for a message, such as "http, recent or nft". */
   String words(String last) {
     List<String> words = all.keySet().stream().map(Kind::word).toList();
     int most = Math.max(0, words.size() - 1);

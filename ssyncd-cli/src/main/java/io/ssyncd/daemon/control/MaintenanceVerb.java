@@ -11,7 +11,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code maintenance}: takes this node out of service once another member serves, or puts it back.
+ * Handles the {@code maintenance} request. Entering maintenance mode first waits until another
+ * member serves.
  */
 final class MaintenanceVerb implements Verb {
   private final SyncNode node;

@@ -19,14 +19,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records as who asks may know them; of one request. The key of a session is a secret if its
- * service knows its clients by their passwords, or if this host does not know how it does. Whatever
- * a verb shows, compares or sorts by a key, it does by this:
+ * Hides secret session keys from the client of one control request. A key is secret if its Pound
+ * service identifies clients by password, or if this host does not know the service's session type.
+ * Handlers must use this class to show, compare or sort keys.
  *
  * <ul>
- *   <li>a secret is null, but with {@code "reveal":true} for who may see secrets; the {@code name}
- *       still tells it from others;
- *   <li>for who may not, it is no text, whatever it is compared with.
+ *   <li>A secret key is output as null, unless an authorized client sends {@code "reveal":true}.
+ *       The {@code name} field still identifies the session.
+ *   <li>For an unauthorized client, a secret key never matches a search text.
  * </ul>
  */
 final class Masked {
@@ -39,10 +39,12 @@ final class Masked {
   private volatile boolean skipped;
 
   /**
-   * @param secret whether a key is a secret
-   * @param json all that there is to tell
-   * @param maySee whether who asks may see secrets
-   * @param reveal whether they are shown
+   * Creates a redactor.
+   *
+   * @param secret tests whether a session key is secret
+   * @param json converts records to JSON without redaction
+   * @param maySee whether the client is authorized to see secret keys
+   * @param reveal whether to include secret keys in the output
    */
   Masked(Predicate<SessionKey> secret, SessionJson json, boolean maySee, boolean reveal) {
     this.secret = secret;
@@ -51,16 +53,16 @@ final class Masked {
     this.reveal = reveal;
   }
 
-  /** For who asks. */
+  /** Creates a redactor with the permissions of the client that sent the request. */
   static Masked on(SyncNode node, ObjectNode request, Reply reply)
       throws IOException, NotPermittedException {
     return on(node::isSecret, SessionJson.on(node), request, reply.access());
   }
 
   /**
-   * The same. What is revealed is noted in the log.
+   * Creates a redactor for a client, and logs any attempt to reveal secret keys.
    *
-   * @throws NotPermittedException if secrets are to be revealed to somebody who may not see them
+   * @throws NotPermittedException if an unauthorized client asks to reveal secret keys
    */
   static Masked on(
       Predicate<SessionKey> secret, SessionJson json, ObjectNode request, Access access)
@@ -88,17 +90,17 @@ final class Masked {
     return new Masked(secret, json, access.seesSecrets(), /* reveal= */ false);
   }
 
-  /** A record. */
+  /** Returns the record as JSON, with a hidden session key replaced by null. */
   ObjectNode of(SessionRecord record) {
     return masked(record.key(), json.of(record));
   }
 
-  /** A key alone. */
+  /** Returns the record's location and key as JSON, with a hidden session key replaced by null. */
   ObjectNode key(SessionKey key) {
     return masked(key, json.key(key));
   }
 
-  /** What a record says beside whose it is. */
+  /** Returns the record's value fields as JSON, without the key. */
   ObjectNode values(SessionRecord record) {
     return json.values(record);
   }
@@ -110,28 +112,36 @@ final class Masked {
     return item;
   }
 
-  /** Whether a key is not shown. */
+  /** Returns whether the key is secret and the request did not ask to reveal secrets. */
   boolean hides(SessionKey key) {
     return !reveal && secret.test(key);
   }
 
-  /** Whether who asks must not come to know a key, in whatever form. */
+  /**
+   * Returns whether the key is secret and the client is not authorized to learn it, even
+   * indirectly.
+   */
   boolean withholds(SessionKey key) {
     return !maySee && secret.test(key);
   }
 
-  /** All that there is to tell: who takes a key from it answers for who is told. */
+  /**
+   * Returns the JSON converter that does not hide secrets. The caller must not leak secret keys to
+   * the client.
+   */
   SessionJson json() {
     return json;
   }
 
   /**
-   * Whether a session is one that a text means.
+   * Returns whether a session matches a search. A secret key never matches for an unauthorized
+   * client.
    *
-   * @param equal whether the text is its key
+   * @param equal whether the search text equals the session key
    */
   boolean means(SessionKey key, boolean equal) {
-    // That something was skipped must not depend on what would have been found.
+    // The skipped flag must not depend on whether the key matched, or the flag would confirm a
+    // guessed key.
     if ((equal || !skipped) && withholds(key)) {
       skipped = true;
       return false;
@@ -139,30 +149,34 @@ final class Masked {
     return equal;
   }
 
-  /** Whether a text was not compared with all keys that it could have meant. */
+  /** Returns whether a search skipped secret keys because the client lacks permission. */
   boolean skipped() {
     return skipped;
   }
 
-  /** The same, said in an answer. */
+  /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
   ObjectNode noting(ObjectNode answer) {
     return skipped ? answer.put("secretsSkipped", true) : answer;
   }
 
   /**
-   * How digests of a table are told. A guess can be tried against one, so those of a table with
-   * withheld keys go by a name, which is the same for the same digest while the daemon runs.
+   * Returns the function that formats state digests for this client. A digest could confirm a
+   * guessed key, so an unauthorized client gets an opaque alias if secret keys exist. Aliases are
+   * stable until the daemon restarts.
    */
   UnaryOperator<String> digests(TableView table) {
     return withholdsAny(table) ? digest -> KeyName.of(Bytes.utf8(digest)) : digest -> digest;
   }
 
-  /** Whether a table has keys that who asks must not come to know. */
+  /** Returns whether the replicated state contains secret keys that this client may not learn. */
   boolean withholdsAny(TableView table) {
     return !maySee && table.counts().keySet().stream().anyMatch(scope -> withholds(scope, table));
   }
 
-  /** Of a service one key is asked about: how it knows its clients is the same for all. */
+  /**
+   * Checks only one key per Pound service, because all sessions of a service have the same session
+   * type.
+   */
   private boolean withholds(Scope scope, TableView table) {
     Set<Fields> parts = new HashSet<>();
     Collection<SessionRecord> some =

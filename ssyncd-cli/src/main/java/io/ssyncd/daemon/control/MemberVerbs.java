@@ -10,7 +10,10 @@ import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.util.Map;
 
-/** {@code member-add} and {@code member-remove}. */
+/**
+ * Handles the {@code member-add} and {@code member-remove} requests, which change the cluster
+ * membership.
+ */
 final class MemberVerbs {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 

@@ -12,14 +12,17 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whom an operator looks for: the key of a session as {@code show} prints it, the address of a
- * client, or the name that reports call a session by. The bytes of a key that are no text can be
- * given as {@code \xNN}, and a backslash as {@code \\}.
+ * An operator's search text: a session key, a client address, or the {@code hidden-...} alias of a
+ * secret key. Non-printable bytes of a key can be written as {@code \xNN}, and a backslash as
+ * {@code \\}.
  */
 final class Needle {
   private static final int MAX_CHARS = 1024;
 
-  /** As reports have it, and as {@code show} prints a key that is not shown. */
+  /**
+   * The prefix of the alias that reports and {@code ssyncdctl show} print in place of a secret
+   * session key.
+   */
   private static final String HIDDEN = "hidden-";
 
   private static final Pattern NAME = Pattern.compile("(?:" + HIDDEN + ")?([0-9a-f]{8})");
@@ -31,7 +34,10 @@ final class Needle {
   private final String latin1;
   private final @Nullable String name;
 
-  /** Whether it can be nothing but a name. */
+  /**
+   * True if the search text is a {@code hidden-...} alias, which is never compared with actual
+   * session keys.
+   */
   private final boolean isName;
 
   private final @Nullable String address;
@@ -47,10 +53,10 @@ final class Needle {
   }
 
   /**
-   * Whom this text names.
+   * Parses a search text.
    *
-   * @param masked what who asks may know
-   * @throws IllegalArgumentException if it names nobody
+   * @param masked prevents unauthorized clients from matching secret keys
+   * @throws IllegalArgumentException if the text is empty or too long
    */
   static Needle of(String text, Masked masked) {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
@@ -60,17 +66,21 @@ final class Needle {
     return new Needle(text, masked);
   }
 
-  /** Whether a text can be nothing but a name that {@code show} printed. */
+  /**
+   * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
+   */
   static boolean isName(String text) {
     return text.startsWith(HIDDEN) && NAME.matcher(text).matches();
   }
 
-  /** Whether a text is the address of a client, of IPv4, IPv6 or Ethernet. */
+  /** Returns whether the text is an IPv4, IPv6 or MAC address. */
   static boolean isAddress(String text) {
     return address(text) != null || MAC.matcher(text).matches();
   }
 
-  /** Whether a record of this key is one that is looked for. */
+  /**
+   * Returns whether the search text matches the record's session key, key alias or client address.
+   */
   boolean matches(SessionKey key) {
     Fields its = masked.json().identity(key);
     return matchesKey(key, its)
@@ -78,7 +88,10 @@ final class Needle {
             && (address.equals(its.text("address")) || address.equals(its.text("otherAddress")));
   }
 
-  /** The same, if it is not looked for by the address of its client. */
+  /**
+   * Returns whether the search text matches the record's session key or key alias. Client address
+   * fields are ignored.
+   */
   boolean matchesKey(SessionKey key) {
     return matchesKey(key, masked.json().identity(key));
   }
@@ -92,13 +105,14 @@ final class Needle {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
-    // No user and password, which are Base64, look like an address.
+    // An IP address can be compared without a permission check, because Base64 credentials never
+    // look like one.
     return address != null ? equal : !isName && masked.means(key, equal);
   }
 
   /**
-   * An address as it is shown, also of one in brackets; null of anything else, which is not asked a
-   * name server.
+   * Returns the canonical form of an IP address literal, which may be in brackets. Returns null for
+   * other text, which is not looked up in DNS.
    */
   private static @Nullable String address(String text) {
     if (!text.matches("\\d{1,3}(\\.\\d{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]*|\\[[0-9a-fA-F:.]+]")) {
@@ -111,7 +125,10 @@ final class Needle {
     }
   }
 
-  /** The bytes, each as one character. */
+  /**
+   * Decodes backslash escapes and returns the resulting bytes as an ISO-8859-1 string, one
+   * character per byte.
+   */
   private static String unescaped(String text, Charset charset) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     for (int at = 0; at < text.length(); ) {

@@ -1,10 +1,13 @@
 package io.ssyncd.daemon.control;
 
-/** Who asks may use the socket, but not for this: {@link Exit#NO_PERMISSION}. */
+/**
+ * Thrown when a control socket client lacks permission for its request. The client exits with
+ * {@link Exit#NO_PERMISSION}.
+ */
 public final class NotPermittedException extends Exception {
   private static final long serialVersionUID = 1;
 
-  /** Says who may. */
+  /** Creates the exception. The message should name the users who have the permission. */
   public NotPermittedException(String message) {
     super(message);
   }

@@ -28,18 +28,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the status page shows: the answers of {@code status} and the counts of {@code top}, for
- * everybody who reaches the metrics. So there is nothing in it of clients and the keys of their
- * sessions, and warnings that name a weak place of this host do not say where it is.
+ * Supplies the data for the web status page, which anyone with access to the metrics port can read.
+ * The data therefore contains no client addresses or session keys, and security warnings omit their
+ * details.
  */
 public final class Overview {
-  /** Farms, tables and maps that are told, the largest first. */
+  /** The maximum number of farms, tables and maps listed. Those with the most records are kept. */
   static final int MAX_SCOPES = 200;
 
-  /** The figure that counts the records of all kinds. */
+  /** The key of the chart metric that counts the records of all kinds. */
   private static final List<String> TOTAL = List.of("total");
 
-  /** In the order of what {@code status} exits with. */
+  /** The health labels, indexed by the exit code of {@code ssyncdctl status}. */
   private static final List<String> HEALTH = List.of("healthy", "degraded", "no-quorum");
 
   private static final Set<String> OF_STATUS =
@@ -57,7 +57,10 @@ public final class Overview {
           "members",
           "keepalived");
 
-  /** Counting backends takes no more than this part of one processor. */
+  /**
+   * After counting sessions per backend, the next count waits this many times as long as the count
+   * took. This limits counting to about 1% of one CPU.
+   */
   private static final int COUNTING_SHARE = 100;
 
   private final SyncNode node;
@@ -67,9 +70,9 @@ public final class Overview {
   private long countAgainNanos = System.nanoTime();
 
   /**
-   * Of a node that runs.
+   * Creates the data source for a running member.
    *
-   * @param more what else there is to show, by field; fit for everybody
+   * @param more additional sections keyed by JSON field name; they must contain no sensitive data
    */
   public Overview(SyncNode node, Map<String, Supplier<JsonNode>> more) {
     this.node = node;
@@ -77,7 +80,7 @@ public final class Overview {
     this.backends = new BackendCounts(node::table, () -> SessionJson.on(node));
   }
 
-  /** How the cluster stands at this moment. */
+  /** Returns the current cluster status as JSON for the status page. */
   public ObjectNode now() {
     ObjectNode document = of(node.status());
     addDetails(document, node.memberDetails());
@@ -88,7 +91,9 @@ public final class Overview {
     return document;
   }
 
-  /** What a status alone tells. */
+  /**
+   * Returns the part of the status page's JSON that can be derived from the member status alone.
+   */
   static ObjectNode of(NodeStatus status) {
     ObjectNode all = StatusJson.of(status);
     ObjectNode document = all.deepCopy().retain(OF_STATUS);
@@ -105,7 +110,9 @@ public final class Overview {
     return document;
   }
 
-  /** Adds the VIP, last contact, release and uptime to each member of the document. */
+  /**
+   * Adds VIP ownership, last contact time, release and uptime to each member in the JSON document.
+   */
   static void addDetails(ObjectNode document, List<MemberDetails> details) {
     for (JsonNode member : document.path("members")) {
       MemberDetails its = detailsOf(member.path("name").asText(), details);
@@ -117,7 +124,10 @@ public final class Overview {
     }
   }
 
-  /** A member that was removed after the status was taken has no details. */
+  /**
+   * Returns a member's details, or empty details if the member was removed after the status was
+   * read.
+   */
   private static MemberDetails detailsOf(String name, List<MemberDetails> details) {
     return details.stream()
         .filter(each -> each.name().equals(name))
@@ -129,7 +139,10 @@ public final class Overview {
     return time == null ? null : time.toMillis();
   }
 
-  /** Counts all records, including those of scopes beyond {@link #MAX_SCOPES}. */
+  /**
+   * Counts the records of each kind, including farms and tables that the {@link #MAX_SCOPES} limit
+   * omits from the list.
+   */
   private static ObjectNode recordsByKind(NodeStatus status) {
     ObjectNode records = JsonNodeFactory.instance.objectNode();
     status
@@ -143,8 +156,8 @@ public final class Overview {
   }
 
   /**
-   * Returns the lag to draw, or -1 if it is unknown. The measured lag stops growing after about
-   * half a minute, so the time since the last contact takes over for an unreachable member.
+   * Returns a member's replication lag for the chart, or -1 if unknown. The measured lag stops
+   * growing after about 30 s, so an unreachable member's time since last contact is used if larger.
    */
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();
@@ -153,7 +166,10 @@ public final class Overview {
     return Math.max(lag == null ? -1 : lag, away == null ? -1 : away.toMillis());
   }
 
-  /** Returns the redacted warnings, ordered and numbered by {@code group}, each cause first. */
+  /**
+   * Returns the redacted warnings. Related warnings share a {@code group} number, and the root
+   * cause comes first in each group.
+   */
   private static ArrayNode warnings(NodeStatus status) {
     ArrayNode warnings = JsonNodeFactory.instance.arrayNode();
     List<List<Warning>> groups = WarningGroups.of(status.warnings());
@@ -196,10 +212,11 @@ public final class Overview {
   }
 
   /**
-   * What is drawn over time. How many records there are by farm or table, by service and by
-   * backend: under the kind, the scope, the service and the backend, as far as it is of one. Counts
-   * of backends may be a minute old in a cluster of millions. And how many milliseconds members are
-   * behind, under {@code behind} and their names; -1 if that is not known.
+   * Returns the current values of the status page's time series.
+   *
+   * <p>Record counts are keyed by a prefix of the path [kind, farm or table, service, backend].
+   * With millions of records, backend counts may be a minute old. Each member's lag in milliseconds
+   * is keyed by ["behind", member name], and is -1 if unknown.
    */
   public Map<List<String>, Long> figures() {
     Map<List<String>, Long> all = new HashMap<>();

@@ -13,14 +13,16 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 
 /**
- * {@code write} on a node of a pair, as promotion scripts know it:
+ * Handles the {@code write} request in pair mode, with the behavior that failover scripts for the
+ * legacy C++ ssyncd expect.
  *
  * <ul>
- *   <li>without a majority, which of two is both, it writes what this node knows, as {@code
- *       --last-known} does;
- *   <li>into the Pound that this node collects from nothing is written, and if that Pound holds
- *       what the cluster does, all is well;
- *   <li>where there is nothing to write, nothing has to be started.
+ *   <li>Without a quorum, which needs both members, records are restored from the local replica, as
+ *       with {@code --last-known}.
+ *   <li>Nothing is written to a Pound whose sessions this member is replicating. The request
+ *       succeeds if that Pound already has every session.
+ *   <li>If there are no records to write, the request succeeds even if replication was never
+ *       started.
  * </ul>
  */
 final class PairWriteVerb implements Verb {
@@ -61,7 +63,10 @@ final class PairWriteVerb implements Verb {
     return report.result() == Result.NOT_WHILE_INGESTING ? compared(wish, report) : report;
   }
 
-  /** Nothing is collected of that kind, and nothing is known. */
+  /**
+   * Returns whether the request covers whole record kinds for which replication is not started and
+   * no records exist.
+   */
   private boolean isNothing(WriteRequest wish) {
     return wish.scope() == null
         && node.status().feeds().stream()

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 
-/** {@code ping}: which process answers. */
+/** Handles the {@code ping} request by returning the daemon's process ID. */
 final class PingVerb implements Verb {
   @Override
   public void answer(ObjectNode request, Reply reply) throws IOException {

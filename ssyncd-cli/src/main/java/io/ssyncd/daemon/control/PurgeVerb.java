@@ -16,9 +16,9 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * {@code purge}: {@code key} or {@code address} says whose records, {@code olderThanSeconds} which
- * of them, {@code kind} and {@code scope} where; {@code dryRun} counts them. Whom it was about is
- * not logged.
+ * Handles the {@code purge} request, which erases the records selected by {@code key}, {@code
+ * address}, {@code olderThanSeconds}, {@code kind} and {@code scope}. With {@code dryRun}, the
+ * records are only counted. The key and address are never logged.
  */
 final class PurgeVerb implements Verb {
   private static final long MOST_SECONDS = 100L * 365 * 24 * 3600;
@@ -60,7 +60,10 @@ final class PurgeVerb implements Verb {
         report.complete() ? done : Exit.TRY_AGAIN, masked.noting(of(report, dryRun, stays)));
   }
 
-  /** Where records stay beside the cluster. Of proxies everybody knows, as they expire there. */
+  /**
+   * Returns the local tables from which ssyncd cannot delete the purged records. Proxy farms are
+   * not listed, because their sessions are documented to remain until they expire.
+   */
   private static List<Scope> stays(PurgeReport report, Kinds kinds) {
     return report.purged().keySet().stream()
         .filter(scope -> !scope.kind().isProxy())
@@ -73,9 +76,9 @@ final class PurgeVerb implements Verb {
   }
 
   /**
-   * Which records a request is about.
+   * Returns a predicate that selects the records to purge.
    *
-   * @param masked what who asks may know
+   * @param masked prevents unauthorized clients from matching secret keys
    */
   static Predicate<SessionRecord> which(ObjectNode request, long nowMs, Masked masked) {
     List<Predicate<SessionRecord>> all = new ArrayList<>();

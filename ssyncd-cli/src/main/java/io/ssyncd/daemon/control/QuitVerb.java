@@ -4,20 +4,28 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Duration;
 
-/** {@code quit}: ends the daemon; says which process it is, so that its end can be waited for. */
+/**
+ * Handles the {@code quit} request. Stops the daemon and returns its process ID, so that the client
+ * can wait for the exit.
+ */
 final class QuitVerb implements Verb {
   private final Duration delay;
   private final Runnable quit;
 
   /**
-   * @param quit ends the daemon; returns at once
+   * Creates the handler.
+   *
+   * @param quit starts the daemon's shutdown without blocking
    */
   QuitVerb(Duration delay, Runnable quit) {
     this.delay = delay;
     this.quit = quit;
   }
 
-  /** Which process ends, and how much longer than usual that may take. */
+  /**
+   * Returns the daemon's process ID and any extra time that the client should allow for the
+   * shutdown.
+   */
   static ObjectNode ending(Duration delay) {
     return delay.isZero() ? PingVerb.pid() : PingVerb.pid().put("delaySeconds", delay.toSeconds());
   }
@@ -27,7 +35,7 @@ final class QuitVerb implements Verb {
     try {
       reply.result(Exit.OK, ending(delay));
     } finally {
-      quit.run(); // also if the client did not wait for the answer
+      quit.run(); // Stop the daemon even if the client disconnected before the response.
     }
   }
 }

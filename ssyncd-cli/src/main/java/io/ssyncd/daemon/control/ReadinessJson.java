@@ -5,7 +5,10 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.MemberReadiness;
 
-/** A member's readiness in {@code status -o json}; see docs/reference/json.md. */
+/**
+ * Converts a member's failover readiness to JSON for {@code ssyncdctl status}. The format is
+ * described in docs/reference/json.md.
+ */
 final class ReadinessJson {
 
   private ReadinessJson() {}

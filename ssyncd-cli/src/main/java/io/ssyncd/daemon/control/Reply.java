@@ -5,53 +5,60 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** Where a verb puts its answer. Used by one thread. */
+/** The channel through which a control handler responds to one request. Not thread-safe. */
 public interface Reply {
-  /** What the client sends behind its request, to the end; may wait for the client. */
+  /** Returns the bytes that the client sends after the request line. Reads may block. */
   default InputStream body() {
     throw new UnsupportedOperationException("this control request has no body");
   }
 
-  /** Who asks; {@link Access#NOBODY} where that cannot be known. */
+  /**
+   * Returns the client's identity and permissions, or {@link Access#NOBODY} if they are unknown.
+   */
   default Access access() throws IOException {
     return Access.NOBODY;
   }
 
   /**
-   * This answer goes on until its client leaves, who may have forgotten it.
+   * Marks this response as a stream that runs until the client disconnects, which allows eviction
+   * at the connection limit.
    *
-   * @param end is run, once and by another thread, when a newer client needs the place: the answer
-   *     is to end then
+   * @param end called once, on another thread, when a newer client needs the connection slot; must
+   *     make the response finish
    */
   default void lasts(Runnable end) {}
 
-  /** Sends one of many items, such as a session. */
+  /**
+   * Sends one item of a streamed response, such as a session. Items are buffered until {@link
+   * #flush}.
+   */
   void item(JsonNode item) throws IOException;
 
   /**
-   * Says at once how far it is; also when nothing is new, for a client counts on hearing something.
+   * Sends a progress message immediately. Long operations should repeat the message even if it is
+   * unchanged, so that the client does not time out.
    */
   default void step(String text) throws IOException {
     item(JsonNodeFactory.instance.objectNode().put("step", text));
     flush();
   }
 
-  /** Sends the items on that were collected so far. */
+  /** Sends all buffered items to the client. */
   void flush() throws IOException;
 
   /**
-   * Whether the client sent something behind its request, as one does that wants no more items and
-   * waits for the result. Does not wait, and takes what was sent.
+   * Returns whether the client has sent bytes after its request, which asks the handler to stop
+   * streaming and send the result. Consumes such bytes from the socket without blocking.
    *
-   * @throws IOException if the connection is gone
+   * @throws IOException if the connection is broken
    */
   default boolean isEnough() throws IOException {
     return false;
   }
 
-  /** Ends the reply with a result and the exit code that it means. */
+  /** Completes the response with a result and the client's exit code. */
   void result(int exit, JsonNode result) throws IOException;
 
-  /** Ends the reply with an error, in words, and its exit code. */
+  /** Completes the response with an error message and the client's exit code. */
   void error(int exit, String error) throws IOException;
 }

@@ -3,12 +3,12 @@ package io.ssyncd.daemon.control;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 
-/** Answers the requests of the control socket. Called by many threads at once. */
+/** Handles all requests that arrive on the control socket. Implementations must be thread-safe. */
 public interface Requests {
   /**
-   * Answers one request; ends the reply exactly once.
+   * Handles one request and completes the response exactly once.
    *
-   * @throws IOException if the client is gone
+   * @throws IOException if the client has disconnected
    */
   void answer(ObjectNode request, Reply reply) throws IOException;
 }

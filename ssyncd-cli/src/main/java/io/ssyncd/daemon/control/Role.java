@@ -8,18 +8,18 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * What a group may do. Each role has a socket of its own, so that the kernel decides who has it.
- * The tool reads this as well.
+ * The access level of a control socket client. Each role has its own socket file, so that the
+ * kernel's file permissions decide who gets the role. Used by both the daemon and ssyncdctl.
  */
 public enum Role {
-  /** May look. */
+  /** May run only read-only commands. */
   VIEWERS,
-  /** May do everything, but see secrets. */
+  /** May run all commands, but may not see secret session keys. */
   GROUP,
-  /** May see secrets as well. */
+  /** May run all commands and see secret session keys. */
   SECRETS;
 
-  /** All that changes nothing, whatever a request says beside its verb. */
+  /** The commands that never change state, whatever their arguments. */
   private static final Set<String> LOOKING =
       Set.of(
           "count",
@@ -39,7 +39,7 @@ public enum Role {
           "top",
           "watch");
 
-  /** What names the group in the configuration file. */
+  /** Returns the configuration key that names this role's Unix group. */
   String key() {
     return "control." + word();
   }
@@ -48,23 +48,23 @@ public enum Role {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Whether it may use a verb. */
   public boolean mayUse(String verb) {
     return this != VIEWERS || LOOKING.contains(verb);
   }
 
   /**
-   * Its socket.
+   * Returns the path of this role's socket.
    *
-   * @param control what the configuration calls {@code control.socket}
+   * @param control the path in the setting {@code control.socket}
    */
   public Path socket(Path control) {
     return this == GROUP ? control : control.resolveSibling(control.getFileName() + "." + word());
   }
 
   /**
-   * The socket of the role that may most, of those that this process may connect to. Root and the
-   * daemon's user may everything by the first, which is never one that an earlier daemon left.
+   * Returns the most privileged socket that this process may connect to. Root and the daemon's user
+   * always get the main socket, because it gives them full access and the other sockets could be
+   * stale.
    */
   public static Path best(Path control) {
     return isOwners(control)
@@ -81,7 +81,8 @@ public enum Role {
       Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
       return user.equals(0) || user.equals(Files.getAttribute(control, "unix:uid"));
     } catch (IOException e) {
-      return false; // it is not there, or not to be seen: connecting says which
+      return false; // The socket is missing or inaccessible. The connection attempt will report the
+                    // exact error.
     }
   }
 }

@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.table.SavedTable;
 import java.time.Instant;
 
-/** What is told of a saved table; the tool reads this as well. */
+/** Converts the header of a saved snapshot file to JSON. Used by both the daemon and ssyncdctl. */
 public final class SavedJson {
   private SavedJson() {}
 
-  /** Whose it is, of when, and how much it holds. */
+  /** Returns the snapshot's origin, log position, time, record counts and digest. */
   public static ObjectNode of(SavedTable saved) {
     ObjectNode node =
         JsonNodeFactory.instance

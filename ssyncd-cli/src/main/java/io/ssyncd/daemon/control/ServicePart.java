@@ -8,21 +8,27 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** What operators have of something that a node keeps beside its table, once it has started. */
+/**
+ * The commands, metrics and status of an optional service, such as file sets or datasets. Used
+ * after the member has started.
+ */
 public interface ServicePart extends StatusPart, AutoCloseable {
-  /** By their names on the control socket. */
+  /** Returns the service's control socket handlers, keyed by command name. */
   Map<String, Verb> verbs();
 
-  /** For Prometheus. */
+  /** Returns the service's Prometheus collector. */
   MultiCollector collector();
 
-  /** What {@link #overview} is called in the status. */
+  /** Returns the name of the JSON status field that holds {@link #overview}. */
   String field();
 
-  /** How it stands; fit for everybody who sees the status page. */
+  /**
+   * Returns the service's status. The result appears on the public status page, so it must contain
+   * no sensitive data.
+   */
   JsonNode overview();
 
-  /** How much longer it can take for its sake to hand leadership on, or to end. */
+  /** Returns the extra time that this service may add to a leadership transfer or a shutdown. */
   default Duration delay() {
     return Duration.ZERO;
   }
@@ -32,7 +38,7 @@ public interface ServicePart extends StatusPart, AutoCloseable {
     return List.of();
   }
 
-  /** After the node. */
+  /** Releases the service's resources. Called after the member has been closed. */
   @Override
   void close();
 }

@@ -13,11 +13,11 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records and their keys as items: what their kind tells of them, and this host's processes where
- * they know it better. {@code name} is what reports call a record by whose key may be a secret. Who
- * may see the key is for {@link Masked} to say.
+ * Converts records and their keys to JSON, preferring the local proxy's names for services and
+ * backends. Secret keys are not hidden here; {@link Masked} does that. The {@code name} field holds
+ * an alias that is safe to show in place of a secret key.
  *
- * @param known what this host's processes know of records
+ * @param known maps replicated records to the local proxy's services and backends
  */
 record SessionJson(Kinds kinds, HostRecords known) {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
@@ -30,14 +30,14 @@ record SessionJson(Kinds kinds, HostRecords known) {
     return key(record.key()).setAll(values(record));
   }
 
-  /** What a record says beside whose it is. */
+  /** Returns the record's value fields as JSON, without the key. */
   ObjectNode values(SessionRecord record) {
     EndpointFactory kind = kinds.get(record.key().kind());
     ObjectNode item = put(target(record), JSON.objectNode());
     return kind == null ? item : put(kind.valuesOf(record), item);
   }
 
-  /** Where a record is, and whose it is. */
+  /** Returns the record's kind, location and key as JSON. */
   ObjectNode key(SessionKey key) {
     ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
     put(part(key), item.put("scope", key.scopeName()));
@@ -45,36 +45,51 @@ record SessionJson(Kinds kinds, HostRecords known) {
     return item.has("key") ? item.put("name", name(key)) : item;
   }
 
-  /** What names a record in its scope; may be a secret. */
+  /**
+   * Returns the fields that identify a record within its farm, table or map. They may contain a
+   * secret session key.
+   */
   Fields identity(SessionKey key) {
     EndpointFactory kind = kinds.get(key.kind());
     return kind == null ? Fields.NONE : kind.identityOf(key);
   }
 
-  /** The same whether the cluster keeps it by labels or by positions, and as reports have it. */
+  /**
+   * Returns the alias that reports show in place of a session key. The alias is the same whether
+   * the record identifies its service by label or by position.
+   */
   String name(SessionKey key) {
     return KeyName.of(known.here(key).orElse(key));
   }
 
-  /** In which part of its scope a record is. */
+  /**
+   * Returns the fields that identify the record's listener and service, as the local proxy knows
+   * them if possible.
+   */
   Fields part(SessionKey key) {
     Fields here = known.part(key);
     return here.isEmpty() ? partAsKept(key) : here;
   }
 
-  /** The same as the cluster keeps it: equal ones are in the same part. */
+  /**
+   * Returns the listener and service fields as stored in the replicated state. Records with equal
+   * fields belong to the same service.
+   */
   Fields partAsKept(SessionKey key) {
     EndpointFactory kind = kinds.get(key.kind());
     return kind == null ? Fields.NONE : kind.partOf(key);
   }
 
-  /** Where a record's client is sent. */
+  /**
+   * Returns the fields that identify the record's backend, as the local proxy knows them if
+   * possible.
+   */
   Fields target(SessionRecord record) {
     Fields here = known.target(record);
     return here.isEmpty() ? targetAsKept(record) : here;
   }
 
-  /** The same as the cluster keeps it. */
+  /** Returns the backend fields as stored in the replicated state. */
   Fields targetAsKept(SessionRecord record) {
     EndpointFactory kind = kinds.get(record.key().kind());
     return kind == null ? Fields.NONE : kind.targetOf(record);

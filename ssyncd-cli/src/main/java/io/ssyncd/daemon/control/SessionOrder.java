@@ -14,11 +14,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The order of {@code show}: what an operator reads stays where it was. */
+/** Sorts records for {@code ssyncdctl show} in an order that is stable between calls. */
 final class SessionOrder {
   private SessionOrder() {}
 
-  /** A part of a scope, such as a service of a farm; most scopes are one. */
+  /** Identifies a group of records: one service of a farm, or a whole table or map. */
   private record Part(Kind kind, String scope, Fields fields) implements Comparable<Part> {
     private static final Comparator<Part> ORDER =
         Comparator.comparing(Part::kind).thenComparing(Part::scope).thenComparing(Part::fields);
@@ -34,10 +34,11 @@ final class SessionOrder {
   }
 
   /**
-   * A record in its part.
+   * A record with its sort key.
    *
-   * @param name null if its key is shown
-   * @param key as this host's process knows it: the cluster may keep some by labels, some not yet
+   * @param name the alias of a hidden session key, or null if the key is shown
+   * @param key the key as the local proxy knows it, because stored keys may identify a service by
+   *     label or by position
    */
   private record Placed(@Nullable String name, SessionKey key, SessionRecord record)
       implements Comparable<Placed> {
@@ -53,8 +54,9 @@ final class SessionOrder {
   }
 
   /**
-   * By farm or table; there by service as it is shown, and by key. Keys that are not shown come
-   * last, by their names: who could place keys of his own among them would find them out by halves.
+   * Sorts records by farm or table, then by service, then by key. Hidden keys come last and are
+   * sorted by alias, because a client that can insert its own keys could otherwise discover them by
+   * binary search.
    */
   static List<SessionRecord> readable(Collection<SessionRecord> records, Masked masked) {
     List<SessionRecord> all = new ArrayList<>(records.size());
@@ -75,10 +77,11 @@ final class SessionOrder {
         record);
   }
 
-  /** Services as they are shown, and tables, in the same order; none is empty. */
+  /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> parts(
       Collection<SessionRecord> records, SessionJson json) {
-    // A farm has a million sessions, and few services: how one is shown is asked once.
+    // Group by stored service first, so that the local service name is looked up once per service
+    // instead of once per session.
     Map<Part, List<SessionRecord>> kept = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

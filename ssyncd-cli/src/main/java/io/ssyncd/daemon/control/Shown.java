@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control;
 
-/** Text of strangers, made fit for a log or a terminal. */
+/** Quotes, escapes and truncates untrusted text so that it is safe in a log or on a terminal. */
 final class Shown {
-  /** Longer text is cut. */
+  /** Longer text is truncated. */
   private static final int MAX_CHARS = 80;
 
   private Shown() {}

@@ -17,9 +17,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * {@code snapshot save} and {@code restore}. The file is the client's: it is written with the
- * operator's rights, not the daemon's. Saved bytes go out as items of Base64; a file that is to be
- * restored comes as it is, behind the request.
+ * Handles {@code snapshot save} and {@code snapshot restore}. The client reads and writes the file,
+ * so the operator's permissions apply, not the daemon's. A saved snapshot is sent as Base64 reply
+ * items. A snapshot to restore arrives as raw bytes after the request.
  */
 final class SnapshotVerbs {
   private static final int CHUNK_BYTES = 24 * 1024;
@@ -72,7 +72,10 @@ final class SnapshotVerbs {
     }
   }
 
-  /** The client sends on until it is done: closing over unread bytes would take the answer back. */
+  /**
+   * Discards the rest of the request body, then sends the error. Closing the socket with unread
+   * bytes would reset the connection, and the client would lose the error.
+   */
   private static void refuse(InputStream body, Reply reply, int exit, Exception why)
       throws IOException {
     body.transferTo(OutputStream.nullOutputStream());
@@ -84,7 +87,7 @@ final class SnapshotVerbs {
     reply.result(Exit.OK, JSON.objectNode().put("abandoned", node.abandonRestore()));
   }
 
-  /** Sends what is written as items. */
+  /** An output stream that sends each write to the client as one Base64 reply item. */
   private static final class Chunks extends OutputStream {
     private final Reply reply;
 

@@ -22,9 +22,11 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The control socket as a file: whose it is, who may reach it, what may be replaced. */
+/** Creates the control socket file, sets its group and permissions, and removes a stale socket. */
 final class SocketFile {
-  /** {@code S_IFMT} and {@code S_IFSOCK} of inode(7). */
+  /**
+   * The file type mask {@code S_IFMT}, followed by the socket type {@code S_IFSOCK}; see inode(7).
+   */
   private static final int FILE_TYPE = 0170000;
 
   private static final int SOCKET = 0140000;
@@ -36,13 +38,13 @@ final class SocketFile {
   private SocketFile() {}
 
   /**
-   * Listens.
+   * Creates the control socket and starts listening.
    *
-   * @param role whose socket it is
-   * @param path its directory is made if missing; a socket that a dead daemon left is replaced
-   * @param mode who may connect
-   * @param group the group that owns socket and directory; empty for the daemon's own
-   * @throws IOException if the path is something else than a socket, or a living daemon's; names it
+   * @param role the access level that the socket grants
+   * @param path the socket path; a missing directory is created and a stale socket is replaced
+   * @param mode the socket's permissions
+   * @param group the group that owns the socket; empty for the daemon's group
+   * @throws IOException if the path is not a socket, or a running daemon uses the path
    */
   static ServerSocketChannel listen(
       Role role, Path path, Set<PosixFilePermission> mode, Optional<String> group)
@@ -65,9 +67,9 @@ final class SocketFile {
   }
 
   /**
-   * These may connect from now on, and who has connected stays.
+   * Sets the socket's group and permissions. Existing connections stay open.
    *
-   * @throws IOException if there is no such group; nothing has changed then
+   * @throws IOException if the group does not exist, in which case nothing is changed
    */
   static void admit(Role role, Path path, Set<PosixFilePermission> mode, Optional<String> group)
       throws IOException {
@@ -98,7 +100,10 @@ final class SocketFile {
     Files.deleteIfExists(path);
   }
 
-  /** Where strangers may write they can put a socket of theirs in place of ours. */
+  /**
+   * Rejects a world-writable directory, because any user could replace the socket in such a
+   * directory.
+   */
   private static void requirePrivate(Path socket) throws IOException {
     Path directory = socket.getParent();
     if (directory != null
@@ -134,8 +139,9 @@ final class SocketFile {
   }
 
   /**
-   * A directory has one group, and members of another have to pass it as well. What is in it has
-   * modes of its own.
+   * Sets o+x on the socket's directory, if the daemon owns the directory. A directory has only one
+   * group, but its sockets belong to different groups. Each socket's own mode still restricts
+   * access.
    */
   private static void letPass(Path socket, Role role) throws IOException {
     Path directory = Objects.requireNonNull(socket.getParent());
@@ -143,7 +149,8 @@ final class SocketFile {
       return;
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
-      return; // that is warned of
+      return; // The daemon does not own the directory. A later check warns if the socket is
+              // unreachable.
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;
     Files.setAttribute(directory, "unix:mode", mode | OTHERS_EXECUTE);
@@ -154,7 +161,10 @@ final class SocketFile {
         role.key());
   }
 
-  /** A directory further up is somebody else's to open. */
+  /**
+   * Logs a warning for each ancestor directory that the socket's group may not enter. The operator
+   * must fix those permissions.
+   */
   private static void warnIfShut(Path socket, Role role) throws IOException {
     Object group = Files.getAttribute(socket, "unix:gid");
     for (Path on = socket.getParent(); on != null; on = on.getParent()) {
@@ -176,7 +186,11 @@ final class SocketFile {
         .setGroup(group);
   }
 
-  /** Removes what a dead daemon left in that place. */
+  /**
+   * Deletes a socket that a crashed daemon left at the path.
+   *
+   * @throws IOException if the path is not a socket or is still in use
+   */
   static void removeStale(Path path) throws IOException {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;

@@ -8,15 +8,15 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 
-/** Tells the socket of a living daemon from what a dead one left. */
+/** Distinguishes the Unix socket of a running daemon from a stale socket file. */
 public final class SocketProbe {
   private SocketProbe() {}
 
   /**
-   * Whether somebody listens. Does not wait: who lets its queue fill up lives as well.
+   * Returns whether a process listens on the Unix socket. The probe does not block, even if the
+   * listener's backlog is full.
    *
-   * @param path a socket
-   * @throws IOException if that cannot be told; names the path
+   * @throws IOException if the check fails; the message names the path
    */
   public static boolean isServed(Path path) throws IOException {
     try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {

@@ -13,7 +13,7 @@ import io.ssyncd.session.Kind;
 import java.util.Arrays;
 import java.util.List;
 
-/** The document of {@code status -o json}, version 1: a contract with scripts. */
+/** Builds version 1 of the output of {@code status -o json}. Scripts depend on this format. */
 final class StatusJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
@@ -64,14 +64,18 @@ final class StatusJson {
     return node;
   }
 
-  /** The kinds that are named where there is nothing of them too: scripts count on it. */
+  /**
+   * Returns the record kinds that the JSON output lists even when they have no records. Scripts
+   * rely on these keys.
+   */
   static List<String> kindsOfAll() {
     return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
   }
 
   /**
-   * Returns the exit code of {@code status} and {@code health}. A member that is unreachable,
-   * behind or not ready raises a warning on every member, so the warnings decide.
+   * Returns the exit code of {@code status} and {@code health}. Given a quorum, only the warnings
+   * determine the code, because an unreachable, lagging or unready member raises a warning on every
+   * member.
    */
   static int exit(NodeStatus status) {
     if (!status.quorum()) {
@@ -82,7 +86,7 @@ final class StatusJson {
     return warned ? Exit.DEGRADED : Exit.OK;
   }
 
-  /** The document of {@code members -o json}: the members of the status alone. */
+  /** Returns the output of {@code members -o json}, which is the member list of the status. */
   static ObjectNode members(NodeStatus status) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);

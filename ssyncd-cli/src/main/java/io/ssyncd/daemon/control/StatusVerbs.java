@@ -9,13 +9,13 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** {@code status}, {@code mode} and {@code members}: where this node stands. */
+/** Handles the control commands {@code status}, {@code mode} and {@code members}. */
 final class StatusVerbs {
   private final SyncNode node;
   private final Map<String, Supplier<JsonNode>> more;
 
   /**
-   * @param more what else stands in the status, by field
+   * @param more suppliers of additional fields of the status document, by field name
    */
   StatusVerbs(SyncNode node, Map<String, Supplier<JsonNode>> more) {
     this.node = node;
@@ -38,7 +38,8 @@ final class StatusVerbs {
     document.set("materialise", FollowedJson.of(node.followed()));
     document.set("failovers", FailoversJson.of(node.leaderChanges()));
     if (request.path("details").asBoolean()) {
-      // Only the text of status asks for these, so they are not part of the JSON contract.
+      // Only the text output of the status command requests member details, so they are not part of
+      // the stable JSON format.
       Overview.addDetails(document, node.memberDetails());
     }
     more.forEach((field, part) -> document.set(field, part.get()));
@@ -47,7 +48,8 @@ final class StatusVerbs {
 
   private void mode(Reply reply) throws IOException {
     NodeStatus status = node.status();
-    // A witness that was elected hands leadership on; it is nobody's master meanwhile.
+    // An elected witness only transfers leadership to a balancer, so a witness never reports itself
+    // as master.
     boolean master =
         status.role().equals("leader")
             && status.members().stream()

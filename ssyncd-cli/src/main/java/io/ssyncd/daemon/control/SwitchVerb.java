@@ -9,7 +9,7 @@ import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 
-/** {@code switch}: makes this node the leader, or hands leadership on. */
+/** Handles {@code switch}, which transfers leadership to this member or away from this member. */
 final class SwitchVerb implements Verb {
   private final SyncNode node;
   private final Duration delay;

@@ -13,7 +13,9 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** {@code show} and {@code count}: what the cluster holds, as far as this node has applied it. */
+/**
+ * Handles {@code show} and {@code count}, which read this member's copy of the replicated state.
+ */
 final class TableVerbs {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
@@ -44,7 +46,7 @@ final class TableVerbs {
     reply.result(Exit.OK, JSON.objectNode());
   }
 
-  /** The scopes that a request is about, and how many records they hold. */
+  /** Returns the record count of each farm, table or map that the request selects. */
   private SortedMap<Scope, Integer> asked(ObjectNode request) {
     Kinds kinds = new Kinds(node.kinds());
     Kind kind = kinds.kind(request);
@@ -65,7 +67,10 @@ final class TableVerbs {
     return item;
   }
 
-  /** One a service, in the order of {@code show}. */
+  /**
+   * Returns one session count for each Pound service, in the order that the {@code show} command
+   * uses.
+   */
   static List<ObjectNode> services(Map<SessionRecord, Integer> groups, SessionJson json) {
     List<ObjectNode> services = new ArrayList<>();
     for (List<SessionRecord> part : SessionOrder.parts(groups.keySet(), json)) {

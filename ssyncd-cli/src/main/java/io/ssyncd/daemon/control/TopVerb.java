@@ -10,8 +10,8 @@ import java.io.IOException;
 import java.time.Instant;
 
 /**
- * {@code top}: the numbers that a live view is made of, as they are now. Counters count since the
- * daemon began; who asks twice has a rate.
+ * Handles {@code top} by returning the current statistics for the live view. Counters are totals
+ * since the daemon started, so the client computes rates from two responses.
  */
 final class TopVerb implements Verb {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;

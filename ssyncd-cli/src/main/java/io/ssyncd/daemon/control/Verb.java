@@ -5,17 +5,21 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 
-/** Answers the requests of one name. Called by many threads at once. */
+/**
+ * Handles one command of the control socket. Implementations are called concurrently and must be
+ * thread-safe.
+ */
 @FunctionalInterface
 public interface Verb {
   /**
-   * Answers one request: ends the reply exactly once, or throws what {@link Verbs} ends it with.
+   * Handles one request. An implementation either completes the reply exactly once, or throws an
+   * exception that {@link Verbs} turns into an error reply.
    *
-   * @throws IOException if the client is gone
-   * @throws IllegalArgumentException if the request is not understood: {@link Exit#USAGE}
-   * @throws UnknownFarmException if it names a farm that nobody knows: {@link Exit#REFUSED}
-   * @throws LogUnavailableException if the cluster does not answer: {@link Exit#TRY_AGAIN}
-   * @throws NotPermittedException if who asks may not: {@link Exit#NO_PERMISSION}
+   * @throws IOException if the client has disconnected
+   * @throws IllegalArgumentException if the request is invalid ({@link Exit#USAGE})
+   * @throws UnknownFarmException if the request names an unknown farm ({@link Exit#REFUSED})
+   * @throws LogUnavailableException if the cluster does not respond ({@link Exit#TRY_AGAIN})
+   * @throws NotPermittedException if the client lacks permission ({@link Exit#NO_PERMISSION})
    */
   void answer(ObjectNode request, Reply reply)
       throws IOException,

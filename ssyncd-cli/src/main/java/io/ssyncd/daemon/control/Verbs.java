@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All verbs of the control socket by their names: finds the one that a request names, and puts into
- * words and an exit code what it throws. A new verb is a class of its own and a line here.
+ * Dispatches each control socket request to the handler of its command, and converts exceptions
+ * into error messages and exit codes. To add a command, write a handler class and register the
+ * handler in the constructor.
  */
 public final class Verbs implements Requests {
   private static final Logger log = LoggerFactory.getLogger(Verbs.class);
@@ -25,19 +26,19 @@ public final class Verbs implements Requests {
   private final Map<String, Verb> byName = new TreeMap<>();
 
   /**
-   * Verbs on a node.
+   * Creates a dispatcher with the built-in commands.
    *
-   * @param quit ends the daemon; returns at once
+   * @param quit starts the daemon's shutdown without blocking
    */
   public Verbs(SyncNode node, Runnable quit) {
     this(node, quit, Map.of(), Duration.ZERO);
   }
 
   /**
-   * The same of a daemon that tells of something else as well.
+   * Creates a dispatcher whose status output has additional fields.
    *
-   * @param more what else stands in its status, by field
-   * @param delay as {@link ServicePart#delay}
+   * @param more suppliers of the additional status fields, by field name
+   * @param delay the extra time that a leadership transfer may take; see {@link ServicePart#delay}
    */
   public Verbs(SyncNode node, Runnable quit, Map<String, Supplier<JsonNode>> more, Duration delay) {
     add(new StatusVerbs(node, more).all());
@@ -60,7 +61,10 @@ public final class Verbs implements Requests {
     add(Map.of("ping", new PingVerb()));
   }
 
-  /** The same on a node of a pair without a file, which answers as the old one did. */
+  /**
+   * Creates a dispatcher for pair mode, in which some commands behave as they did in the legacy C++
+   * ssyncd.
+   */
   public static Verbs ofPair(SyncNode node, Runnable quit) {
     Verbs verbs = new Verbs(node, quit);
     verbs.byName.put("write", new PairWriteVerb(node));
@@ -71,9 +75,9 @@ public final class Verbs implements Requests {
   }
 
   /**
-   * Adds verbs by their names; before the first request.
+   * Registers handlers by command name. Must be called before the first request.
    *
-   * @throws IllegalStateException if a name is taken
+   * @throws IllegalStateException if a name is already registered
    */
   public void add(Map<String, Verb> more) {
     more.forEach(
@@ -84,7 +88,6 @@ public final class Verbs implements Requests {
         });
   }
 
-  /** What they are called. */
   Set<String> names() {
     return Collections.unmodifiableSet(byName.keySet());
   }

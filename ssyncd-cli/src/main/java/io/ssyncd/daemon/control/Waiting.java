@@ -10,7 +10,7 @@ import java.time.Instant;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Answers on the control socket while this node takes no part in its cluster. */
+/** Responds to control socket requests while this daemon is waiting to take part in its cluster. */
 public final class Waiting implements Requests {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
@@ -22,10 +22,10 @@ public final class Waiting implements Requests {
   private final Instant since = Instant.now();
 
   /**
-   * @param cluster null if it is not known yet
-   * @param code of the warning that {@code status} has
-   * @param why what is waited for, "waiting ..."
-   * @param quit ends the waiting
+   * @param cluster the cluster name, or null if not yet known
+   * @param code the code of the warning that {@code status} reports
+   * @param why supplies a message that describes what the daemon is waiting for
+   * @param quit cancels the wait
    */
   public Waiting(
       String name, @Nullable String cluster, String code, Supplier<String> why, Runnable quit) {
@@ -57,7 +57,10 @@ public final class Waiting implements Requests {
     return JSON.objectNode().put("pid", ProcessHandle.current().pid());
   }
 
-  /** The contract's document of a node that knows nothing. */
+  /**
+   * Returns a status document in the regular JSON format, with placeholder values because no
+   * cluster state is known.
+   */
   private ObjectNode status() {
     ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
     node.put("role", "candidate").put("state", "FOLLOWER").put("stateSince", since.toString());

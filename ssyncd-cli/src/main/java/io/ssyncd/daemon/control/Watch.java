@@ -23,20 +23,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams to one client what changes the table of this node, an item a change, in the order of the
- * log: {@code {"index":7,"op":"put|delete|clear|restored",...}}. An entry that changes no record
- * that the client asked for, and a sign of life every {@link #SIGN_OF_LIFE}, is an item with the
- * index alone. So is the one that says, once, that keys were not compared with what the client
- * looks for.
+ * Streams changes of the replicated state to one {@code watch} client in log order, one item per
+ * change: {@code {"index":7,"op":"put|delete|clear|restored",...}}. An item with only the index is
+ * sent for a log entry with no matching change, and as a heartbeat every {@link #SIGN_OF_LIFE}. One
+ * such item also notes that secret keys were not compared with the client's search term.
  *
- * <p>What waits for the client is bounded by {@value #MAX_WAITING} changes; a client that reads
- * more slowly than the cluster changes is told so, and cut off.
+ * <p>At most {@value #MAX_WAITING} changes are queued. A client that falls further behind receives
+ * an error and is disconnected.
  */
 final class Watch implements TableListener {
-  /** Changes that wait for the client at most. */
+  /** The maximum number of changes queued for one client. */
   static final int MAX_WAITING = 1 << 18;
 
-  /** How long a client hears nothing at most. */
+  /** The idle time after which the client is sent a heartbeat. */
   static final Duration SIGN_OF_LIFE = Duration.ofSeconds(5);
 
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
@@ -50,10 +49,10 @@ final class Watch implements TableListener {
   private volatile boolean givesWay;
 
   /**
-   * @param filter what the client wants to hear of
-   * @param masked how it is shown
-   * @param isHeldOtherwise whether the same session is there by another key: what gets labels in
-   *     the place of positions is not gone
+   * @param filter selects the changes to send
+   * @param masked redacts secret session keys
+   * @param isHeldOtherwise tests whether the same session exists under another key; a session whose
+   *     key only changed from positions to labels is not reported as deleted
    */
   Watch(ChangeFilter filter, Masked masked, Predicate<SessionKey> isHeldOtherwise) {
     this.filter = filter;
@@ -61,7 +60,10 @@ final class Watch implements TableListener {
     this.isHeldOtherwise = isHeldOtherwise;
   }
 
-  /** An entry that took effect; {@code restored} if it was a whole table instead. */
+  /**
+   * An applied log entry. {@code restored} is true if a snapshot replaced the whole replicated
+   * state instead.
+   */
   private record Applied(long index, @Nullable Entry entry, boolean restored) {
     static Applied ofEntry(long index, @Nullable Entry entry) {
       return new Applied(index, entry, /* restored= */ false);
@@ -71,7 +73,7 @@ final class Watch implements TableListener {
       return new Applied(index, null, /* restored= */ true);
     }
 
-    /** How much of the bound it takes. */
+    /** Returns how much this entry counts towards the queue limit. */
     int weight() {
       return 1 + mutations(entry).size();
     }
@@ -95,17 +97,20 @@ final class Watch implements TableListener {
     }
   }
 
-  /** Ends the stream, for a newer client needs its place; from any thread. */
+  /**
+   * Ends the stream to free a control connection for a newer client. May be called from any thread.
+   */
   void giveWay() {
     givesWay = true;
-    waiting.add(Applied.ofEntry(0, null)); // so that it is seen at once
+    waiting.add(
+        Applied.ofEntry(0, null)); // The empty entry wakes the streaming thread immediately.
   }
 
   /**
-   * Streams until the client leaves, is too slow or has to give way.
+   * Sends changes until the client disconnects, falls too far behind or is evicted.
    *
-   * @param index of the last entry applied before
-   * @throws IOException when the client has left
+   * @param index the index of the last log entry applied before the stream starts
+   * @throws IOException if the client has disconnected
    */
   void stream(Reply reply, long index) throws IOException, InterruptedException {
     reply.item(JSON.objectNode().put("index", index));

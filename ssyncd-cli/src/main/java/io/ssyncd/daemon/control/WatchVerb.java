@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 
-/** {@code watch}: a {@link Watch} for each client, as long as it stays. */
+/** Handles {@code watch} by running one {@link Watch} per client until the client disconnects. */
 final class WatchVerb implements Verb {
   private final SyncNode node;
 

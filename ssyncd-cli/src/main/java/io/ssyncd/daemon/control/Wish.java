@@ -10,18 +10,21 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Waits for what the cluster was asked for. */
+/** Waits for the result of an asynchronous cluster request, with a timeout. */
 public final class Wish {
-  /** Whatever is committed takes milliseconds; without an answer by then there is no quorum. */
+  /**
+   * A commit normally takes milliseconds, so reaching this timeout indicates that there is no
+   * quorum.
+   */
   public static final long COMMIT_SECONDS = 10;
 
   private Wish() {}
 
   /**
-   * Waits for {@value #COMMIT_SECONDS} s at most.
+   * Waits at most {@value #COMMIT_SECONDS} s for the result.
    *
-   * @throws LogUnavailableException if it was not done, in words, or is not known to be
-   * @throws IllegalArgumentException if it cannot be done at all
+   * @throws LogUnavailableException if the request failed or its outcome is unknown
+   * @throws IllegalArgumentException if the request is invalid
    */
   public static <T> T granted(CompletableFuture<T> wish)
       throws InterruptedException, UnknownFarmException, LogUnavailableException {
@@ -29,10 +32,10 @@ public final class Wish {
   }
 
   /**
-   * The same of a change of leader, which may take longer; the client hears of it meanwhile.
+   * Waits for a leadership transfer, and sends the client a progress message every second.
    *
-   * @param delay as {@link ServicePart#delay}
-   * @throws IOException if the client is gone
+   * @param delay the time to wait in addition to the commit timeout; see {@link ServicePart#delay}
+   * @throws IOException if the client has disconnected
    */
   static void transferred(CompletableFuture<Void> transfer, Duration delay, Reply reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteReport;
 
-/** The document of {@code write -o json}, version 1: a contract with scripts. */
+/** Builds version 1 of the output of {@code write -o json}. Scripts depend on this format. */
 final class WriteJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
@@ -35,7 +35,7 @@ final class WriteJson {
     return node;
   }
 
-  /** What {@code write} exits with. */
+  /** Returns the exit code of the {@code write} command. */
   static int exit(WriteReport report) {
     return switch (report.result()) {
       case OK -> Exit.OK;

@@ -11,7 +11,10 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
-/** {@code write}: answers with the report of {@link WriteJson}. */
+/**
+ * Handles {@code write}, which writes replicated records to Pound or the kernel. {@link WriteJson}
+ * formats the response.
+ */
 final class WriteVerb implements Verb {
   private final SyncNode node;
 
@@ -30,7 +33,10 @@ final class WriteVerb implements Verb {
     }
   }
 
-  /** {@code all} takes along what the tool does not know by name. */
+  /**
+   * Parses the request. The flag {@code all} adds every record kind of this daemon, including kinds
+   * that ssyncdctl does not know.
+   */
   static WriteRequest wish(ObjectNode request, Kinds here) {
     Set<Kind> kinds = EnumSet.noneOf(Kind.class);
     request.path("kinds").forEach(word -> kinds.add(here.kind(word.asText())));

@@ -9,7 +9,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 
-/** Datasets as docs/reference/json.md has them. */
+/** Formats datasets as JSON, as specified in docs/reference/json.md. */
 final class DataJson {
   private DataJson() {}
 

@@ -11,18 +11,21 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** The datasets of a daemon, as its operators see them. */
+/** Provides the daemon's control commands, metrics, status and warnings for datasets. */
 final class DataPart implements ServicePart {
-  /** A minute for the heir's copy before leadership moves, and one until it is live there. */
+  /**
+   * Allows one minute for the successor's replica to catch up before leadership moves, and one
+   * minute for the dataset to become writable on the successor.
+   */
   private static final Duration DELAY = Duration.ofMinutes(2);
 
   private final Datasets sets;
   private final boolean any;
 
   /**
-   * Of these, which nobody asks before the node has started; closes them.
-   *
-   * @param any whether a set is declared
+   * @param sets the datasets, which must not be queried before the node has started and are closed
+   *     with this object
+   * @param any whether at least one dataset is configured
    */
   DataPart(Datasets sets, boolean any) {
     this.sets = sets;

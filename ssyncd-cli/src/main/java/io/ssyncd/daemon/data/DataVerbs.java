@@ -24,18 +24,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The verbs on datasets. A command may take hours, so it has a thread of its own: its client hears
- * that it goes on, and one that leaves frees its place at the socket and breaks nothing off.
+ * Handles the control commands for datasets. A command can take hours, so each runs on its own
+ * thread while the client receives progress messages. A client that disconnects frees its control
+ * connection but does not cancel the command.
  */
 final class DataVerbs {
-  /** How many commands may be under way. */
   static final int MOST_COMMANDS = Dataset.MOST_SETS;
 
   private static final long LOOK_MS = 500;
 
   private final Datasets sets;
 
-  /** Has no thread while there is no command. */
+  /** Runs each command on its own thread, and keeps no idle threads. */
   private final ExecutorService commands =
       new ThreadPoolExecutor(
           0,

@@ -7,9 +7,9 @@ import io.ssyncd.daemon.control.Verb;
 import java.io.IOException;
 import java.util.Map;
 
-/** Answers who asks for datasets where there are none. */
+/** Responds to dataset commands with an error when no datasets are configured. */
 public final class NoData implements Verb {
-  /** In the place of all. */
+  /** Returns a map that assigns this error handler to every dataset command. */
   public static Map<String, Verb> verbs() {
     Verb none = new NoData();
     return Map.of(

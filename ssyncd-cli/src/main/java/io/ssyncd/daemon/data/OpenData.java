@@ -13,15 +13,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Joins the datasets of a configuration, which has a section {@code data}, with this host. */
+/** Creates the dataset service on this host from settings that have a {@code data} section. */
 public final class OpenData {
   private OpenData() {}
 
   /**
-   * Those of a node that does not run yet.
+   * Creates the dataset service for a node that has not started yet.
    *
-   * @param hooks start and stop what writes to them
-   * @param node takes their state machine
+   * @param hooks the hooks that start and stop the applications that write to the datasets
+   * @param node receives the state machine of the datasets
    */
   public static ServicePart of(Settings settings, Hooks hooks, Consumer<ClusterService> node) {
     DataConfig config = settings.data().orElseThrow();
@@ -31,7 +31,10 @@ public final class OpenData {
     return new DataPart(data, !config.sets().isEmpty());
   }
 
-  /** Why this host cannot keep them, each with its key. A witness keeps none. */
+  /**
+   * Returns one message, naming the configuration key, for each dataset that this host cannot
+   * store. The list is empty on a witness, which stores no datasets.
+   */
   public static List<String> objections(Settings settings) {
     List<String> all = new ArrayList<>();
     if (!settings.node().log().self().witness()) {

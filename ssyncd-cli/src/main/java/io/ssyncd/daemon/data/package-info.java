@@ -1,4 +1,7 @@
-/** What operators have of datasets: verbs of the control socket, metrics, a part of the status. */
+/**
+ * Exposes datasets to operators through control commands, metrics and a section of the status.
+ * Start with {@link DataPart}.
+ */
 @NullMarked
 package io.ssyncd.daemon.data;
 

@@ -13,19 +13,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
-/** Waits for what members do with a set, and tells who asked how far it is. */
+/** Waits for a file set operation and sends progress messages to the client. */
 final class Awaited {
   private static final long LOOK_MS = 500;
 
   private Awaited() {}
 
   /**
-   * Waits to the end; what was begun goes on where the client leaves before.
+   * Waits until the operation completes. The operation continues even if the client disconnects.
    *
-   * @param step how far it is, in words
-   * @throws RefusedException if it was refused
-   * @throws LogUnavailableException if it cannot be done now
-   * @throws IOException if the client is gone
+   * @param step supplies the progress message
+   * @throws RefusedException if the operation was rejected
+   * @throws LogUnavailableException if the operation is temporarily impossible
+   * @throws IOException if the client has disconnected
    */
   static <T> T end(CompletableFuture<T> wish, Supplier<String> step, Reply reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
@@ -40,7 +40,10 @@ final class Awaited {
     }
   }
 
-  /** Throws what a verb knows how to tell; anything else is returned, to be thrown as a bug. */
+  /**
+   * Rethrows a failure that a handler can report to the client. Any other failure is a bug, and is
+   * returned wrapped for the caller to throw.
+   */
   private static IllegalStateException known(Throwable cause)
       throws RefusedException, LogUnavailableException {
     if (cause instanceof RefusedException refused) {
@@ -53,13 +56,17 @@ final class Awaited {
       throw misuse;
     }
     if (cause instanceof IOException failed) {
-      // Of a disk or another member, not of who asks.
+      // The I/O error comes from a disk or another member, so it must not be mistaken for a client
+      // disconnect.
       throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
     }
     return new IllegalStateException("a file set command failed unexpectedly", cause);
   }
 
-  /** What is under way with a set, and whom it waits for. */
+  /**
+   * Returns a progress message with the current stage of the file set's pending version and the
+   * members that have not finished.
+   */
   static String step(FileSets sets, String name) {
     SetStatus status =
         sets.status().stream()

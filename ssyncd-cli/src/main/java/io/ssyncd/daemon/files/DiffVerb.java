@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code files-diff}: the live tree of this host against a version or a member. Contents are shown
- * of files that others than their owner may read: everybody's to viewers, their group's too to who
- * may operate; all of them only to root, who asks for it.
+ * Handles {@code files-diff}, which compares this host's files with a version or with another
+ * member. Viewers see the contents of world-readable files, and operators also those of
+ * group-readable files. Only root can see all contents, with {@code --reveal}.
  */
 final class DiffVerb extends Named {
   private static final Logger log = LoggerFactory.getLogger(DiffVerb.class);
@@ -63,7 +63,8 @@ final class DiffVerb extends Named {
     int readers = access.role() == Role.VIEWERS ? Readers.OTHERS : Readers.GROUP | Readers.OTHERS;
     ShownLines lines = new ShownLines(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.of(before, live);
-    // A manifest has the last published state of a withheld file, which would look equal.
+    // For a file that this member cannot publish, the manifest keeps the last published state, so
+    // the comparison alone would miss the difference.
     List<Withheld> withheld = sets.withheld().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =
@@ -89,7 +90,10 @@ final class DiffVerb extends Named {
     reply.result(equal ? Exit.OK : Exit.REFUSED, result);
   }
 
-  /** Without a word it is what is live by the cluster's word; nothing before the first version. */
+  /**
+   * Returns the requested baseline, defaulting to the current version number. Returns an empty
+   * string if none was requested and no version exists.
+   */
   private static String against(String said, @Nullable SetVersion current) {
     return !said.isEmpty() || current == null ? said : Long.toString(current.number());
   }

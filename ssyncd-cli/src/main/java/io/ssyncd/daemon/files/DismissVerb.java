@@ -13,7 +13,10 @@ import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.List;
 
-/** {@code files-dismiss}. Unlike the other verbs, it also works on a member without the set. */
+/**
+ * Handles {@code files-dismiss}, which marks conflict copies as resolved. Unlike the other file set
+ * commands, this one also works on a member that does not hold the file set.
+ */
 final class DismissVerb implements Verb {
   private final FileSets sets;
 

@@ -15,20 +15,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The file sets of a daemon, as its operators see them. */
+/** Provides the daemon's control commands, metrics, status and warnings for file sets. */
 public final class FilesPart implements ServicePart {
   private final FileSets sets;
   private final Sandbox sandbox = Sandbox.here();
 
-  /** Of these sets, which nobody asks before the node has started; closes them. */
+  /**
+   * @param sets the file sets, which must not be queried before the node has started and are closed
+   *     with this object
+   */
   FilesPart(FileSets sets) {
     this.sets = sets;
   }
 
   /**
-   * That of a node, which is to be closed first.
+   * Creates an instance for the node's file set service. Close the node before closing the result.
    *
-   * @param services of the node, one of which keeps the sets
+   * @param services the node's services, one of which must implement {@link FileSets}
    */
   public static FilesPart of(List<ClusterService> services) {
     return new FilesPart(
@@ -69,11 +72,11 @@ public final class FilesPart implements ServicePart {
   }
 
   /**
-   * The configuration was read again: takes all of a set but where it is and who holds it.
+   * Applies reloaded settings to a file set, except for its path and members.
    *
-   * @param set that this host held before
-   * @param next all that there are now
-   * @throws IOException if it is there no more
+   * @param set the previous settings of the file set
+   * @param next all file sets in the reloaded configuration
+   * @throws IOException if the file set was removed from the configuration
    */
   public void exchange(FileSet set, List<FileSet> next) throws IOException {
     FileSet found =

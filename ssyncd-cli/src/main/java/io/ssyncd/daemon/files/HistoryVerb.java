@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** {@code files-history}: who published what and when, of a set or of one path in it. */
+/**
+ * Handles {@code files-history}, which lists the versions of a file set, or only the versions that
+ * changed one path.
+ */
 final class HistoryVerb extends Named {
   HistoryVerb(FileSets sets) {
     super(sets);
@@ -43,8 +46,8 @@ final class HistoryVerb extends Named {
   }
 
   /**
-   * Those in which a path is otherwise than in the version that they were made from. What never
-   * went live changed nothing.
+   * Returns the versions in which the path differs from their base version. Dropped versions are
+   * omitted, because they were never installed.
    */
   private List<SetVersion> changing(String name, String path, List<SetVersion> all, Reply reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
@@ -66,7 +69,8 @@ final class HistoryVerb extends Named {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // Of the oldest nobody knows what was before: it is told if the path is there.
+              // The base of the oldest retained version is unknown, so that version is listed if it
+              // contains the path.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.differ(before.orElse(null), now.orElse(null));
             })

@@ -4,9 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Two texts line by line, as {@code diff -u} shows them: behind a minus what the first has, behind
- * a plus what the second has, with some lines around. Texts that differ in very many lines are
- * shown as one replaced by the other, so that time and memory stay within bounds.
+ * Compares two texts line by line, in a format similar to {@code diff -u}. If the differing region
+ * is very large, the whole region is shown as replaced, which bounds time and memory.
  */
 final class LineDiff {
   private static final int AROUND = 3;
@@ -16,7 +15,7 @@ final class LineDiff {
   private final List<String> after;
   private final List<String> lines = new ArrayList<>();
 
-  /** Which of {@link #lines} are the same in both: from how many others they are away. */
+  /** For each element of {@link #lines}, whether the line is the same in both texts. */
   private final List<Boolean> same = new ArrayList<>();
 
   private LineDiff(List<String> before, List<String> after) {
@@ -24,14 +23,17 @@ final class LineDiff {
     this.after = after;
   }
 
-  /** What differs; empty if nothing does. */
+  /** Returns the lines of the diff, or an empty list if the texts are equal. */
   static List<String> of(String before, String after) {
     LineDiff diff = new LineDiff(lines(before), lines(after));
     diff.compare();
     return diff.hunks();
   }
 
-  /** A last line without its end differs from one with it. */
+  /**
+   * Splits the text into lines. A last line without a newline is marked, so that it differs from
+   * the same line with a newline.
+   */
   private static List<String> lines(String text) {
     List<String> lines = new ArrayList<>(text.lines().toList());
     if (!text.isEmpty() && !text.endsWith("\n")) {
@@ -56,7 +58,10 @@ final class LineDiff {
     before.subList(before.size() - tail, before.size()).forEach(line -> add(' ', line));
   }
 
-  /** By the longest common subsequence. */
+  /**
+   * Compares the lines between the common prefix and the common suffix, using their longest common
+   * subsequence.
+   */
   private void middle(List<String> old, List<String> now) {
     int i = 0;
     int k = 0;
@@ -77,7 +82,10 @@ final class LineDiff {
     now.subList(k, now.size()).forEach(line -> add('+', line));
   }
 
-  /** How many lines the ends of both have in common, from each pair of places on. */
+  /**
+   * Returns a table whose cell [i][k] is the length of the longest common subsequence of the
+   * suffixes that start at i and k.
+   */
   private static int[][] common(List<String> old, List<String> now) {
     int[][] common = new int[old.size() + 1][now.size() + 1];
     for (int i = old.size() - 1; i >= 0; i--) {
@@ -96,7 +104,10 @@ final class LineDiff {
     same.add(sign == ' ');
   }
 
-  /** The lines that differ, and those around them; a gap is two at signs. */
+  /**
+   * Returns the changed lines with their context. Each hunk starts with a header that gives its
+   * line number.
+   */
   private List<String> hunks() {
     boolean[] shown = new boolean[lines.size()];
     for (int i = 0; i < lines.size(); i++) {

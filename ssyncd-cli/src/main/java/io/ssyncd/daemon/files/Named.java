@@ -16,9 +16,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** A verb on one set, which its request names. What is refused is told with an exit code. */
+/**
+ * Base class for commands that act on the one file set named in the request. Converts a rejection
+ * into an exit code.
+ */
 abstract class Named implements Verb {
-  /** What may be otherwise a moment later: another change came first, or somebody writes still. */
+  /**
+   * Rejections that a retry may overcome: another change was published first, or files are still
+   * being written.
+   */
   private static final Set<Reason> PASS = Set.of(Reason.CONFLICT, Reason.BUSY);
 
   final FileSets sets;
@@ -28,9 +34,9 @@ abstract class Named implements Verb {
   }
 
   /**
-   * Answers for a set that there is.
+   * Handles a request for a file set that is known to exist.
    *
-   * @throws RefusedException if the answer is no, in words
+   * @throws RefusedException if the request is rejected; the message gives the reason
    */
   abstract void answer(SetStatus set, ObjectNode request, Reply reply)
       throws IOException,

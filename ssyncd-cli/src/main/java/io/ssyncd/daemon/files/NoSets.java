@@ -7,9 +7,9 @@ import io.ssyncd.daemon.control.Verb;
 import java.io.IOException;
 import java.util.Map;
 
-/** Answers who asks for file sets where there are none. */
+/** Responds to file set commands with an error when no file sets are configured. */
 public final class NoSets implements Verb {
-  /** In the place of all. */
+  /** Returns a map that assigns this error handler to every file set command. */
   public static Map<String, Verb> verbs() {
     Verb none = new NoSets();
     return Map.of(

@@ -12,15 +12,15 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The sets of a node on this host's disk, as its settings have them. */
+/** Creates the service that stores the configured file sets on this host's disk. */
 public final class OpenSets {
   private static final Logger log = LoggerFactory.getLogger(OpenSets.class);
 
   private OpenSets() {}
 
   /**
-   * Not started yet, and nothing on the disk is touched before: the data directory may be another
-   * daemon's. Every member has it, also one that holds none of them.
+   * Creates the service without starting it or touching the disk, because another daemon may still
+   * own the data directory. Every member runs the service, even a member that holds no file set.
    */
   public static ClusterService of(Settings settings, List<FileSet> sets) {
     LogConfig cluster = settings.node().log();

@@ -21,9 +21,12 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** {@code files-write} and {@code files-restore}: what is to be live on all members. */
+/**
+ * Handles {@code files-write} and {@code files-restore}, which publish a version of a file set to
+ * all members.
+ */
 final class PublishVerbs {
-  /** It stands in the log. */
+  /** The note on a version is limited in size because the note is stored in the Raft log. */
   private static final int MOST_NOTE_BYTES = 200;
 
   private final FileSets sets;
@@ -65,8 +68,9 @@ final class PublishVerbs {
     }
 
     /**
-     * The daemon reads that directory with its own rights, mostly root's, and members run by what
-     * stands in it.
+     * Returns the directory given with {@code --from}. Only root may use the option, because the
+     * daemon reads the directory with its own privileges (usually root's) and publishes the
+     * contents to all members.
      */
     private static Optional<Path> from(ObjectNode request, Access access)
         throws NotPermittedException, RefusedException {
@@ -127,7 +131,7 @@ final class PublishVerbs {
     }
   }
 
-  /** Waits, and says what became of it. */
+  /** Waits for the publication to finish, and sends the outcome to the client. */
   private static void published(
       FileSets sets,
       SetStatus before,
@@ -144,7 +148,7 @@ final class PublishVerbs {
         SetsJson.version(end).put("set", name).put("result", result));
   }
 
-  /** In a word. */
+  /** Returns the value of the JSON field {@code result} for a finished publication. */
   static String result(@Nullable SetVersion before, SetVersion end, boolean dryRun) {
     return switch (end.state()) {
       case DROPPED -> dryRun && (end.why() == null || end.why().isEmpty()) ? "dry-run" : "dropped";

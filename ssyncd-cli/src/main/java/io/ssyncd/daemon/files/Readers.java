@@ -11,37 +11,47 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Who may read the files of a tree: by their own modes, and by those of all directories above them.
+ * Computes whether the group and other users can read a file, from the modes of the file and of all
+ * its parent directories.
  */
 final class Readers {
-  /** The group's and everybody's right to read, as in a mode. */
+  /** The mode bits for read permission of the group and, below, of other users. */
   static final int GROUP = 040;
 
   static final int OTHERS = 04;
 
-  /** What the directories on the way to a path leave of both. */
+  /**
+   * For each directory, the group and other read bits that remain effective given the search
+   * permissions along its path.
+   */
   private final Map<String, Integer> ways = new HashMap<>();
 
   /**
-   * @param root where the tree lies on this host
+   * @param root the file set's directory on this host
    */
   Readers(Path root, Manifest tree) {
     ways.put("", way(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
-        // Who may enter a directory reaches what is in it: x, one bit below r by two.
+        // Reading a file requires search (x) permission on its directory. The shift moves each x
+        // bit to the position of the r bit.
         int enters = (entry.mode() << 2) & (GROUP | OTHERS);
         ways.put(entry.path(), above(entry) & enters);
       }
     }
   }
 
-  /** Which of {@link #GROUP} and {@link #OTHERS} can read it. */
+  /**
+   * Returns which of the read bits {@link #GROUP} and {@link #OTHERS} are effective for the file.
+   */
   int of(TreeEntry file) {
     return file.mode() & above(file);
   }
 
-  /** A directory stands before what is in it; one that is missing lets nobody through. */
+  /**
+   * Returns the read bits that the entry's parent directory allows, or 0 if the parent is unknown.
+   * A manifest lists each directory before its contents.
+   */
   private int above(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return ways.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
@@ -57,7 +67,7 @@ final class Readers {
       }
       return way;
     } catch (IOException e) {
-      return 0; // what cannot be looked at is its owner's alone
+      return 0; // If the permissions cannot be read, assume that only the owner has access.
     }
   }
 }

@@ -14,26 +14,30 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * What a set needs of the daemon's unit, which is stricter without sets: deploy/systemd/files.conf
- * has it. Without it the kernel refuses each step in words that name no unit.
+ * Checks that the daemon's systemd unit grants the privileges that a file set needs. The default
+ * unit does not; deploy/systemd/files.conf adds them. Without this check, the operator would see
+ * only kernel errors that do not mention the unit.
  */
 final class Sandbox {
-  /** Its bit, as in {@code linux/capability.h}. */
+  /** The capability's bit number, from {@code linux/capability.h}. */
   private static final int CAP_SYS_ADMIN = 21;
 
   private final long capabilities;
   private final Predicate<Path> readOnly;
 
   /**
-   * @param capabilities that this process, or a program of it, could have at most
-   * @param readOnly whether a directory is mounted so for this process
+   * @param capabilities the capability bounding set of this process and its children
+   * @param readOnly tests whether a directory is read-only for this process
    */
   Sandbox(long capabilities, Predicate<Path> readOnly) {
     this.capabilities = capabilities;
     this.readOnly = readOnly;
   }
 
-  /** That of this process. What cannot be told is no obstacle: the steps themselves will say. */
+  /**
+   * Returns a check for the current process. Unreadable capabilities are assumed to be granted; the
+   * operation that needs them will report any failure.
+   */
   static Sandbox here() {
     return new Sandbox(bounds(Path.of("/proc/self/status")), Sandbox::isReadOnly);
   }
@@ -51,14 +55,17 @@ final class Sandbox {
   }
 
   /**
-   * By access(2). {@link java.nio.file.FileStore} would tell of the disk's first mount, and not of
-   * what the unit has mounted there. One that is missing is told of elsewhere.
+   * Uses access(2), because {@link java.nio.file.FileStore} describes the disk's first mount rather
+   * than the systemd unit's bind mount. A missing directory is reported elsewhere.
    */
   private static boolean isReadOnly(Path directory) {
     return Files.isDirectory(directory) && !Files.isWritable(directory);
   }
 
-  /** What keeps versions of a set from going live on this host; empty for nothing. */
+  /**
+   * Returns a warning if the systemd unit prevents this host from installing versions of the file
+   * set.
+   */
   Optional<Warning> objection(FileSet set) {
     List<String> missing = new ArrayList<>();
     if (readOnly.test(set.path())) {

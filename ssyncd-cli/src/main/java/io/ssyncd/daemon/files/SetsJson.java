@@ -12,19 +12,22 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Sets and their versions as docs/reference/json.md has them. */
+/** Formats file sets and their versions as JSON, as specified in docs/reference/json.md. */
 final class SetsJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private SetsJson() {}
 
-  /** Whether there is a version, and all members hold it. */
+  /**
+   * Returns whether the file set has a current version and every member is reachable and matches
+   * that version.
+   */
   static boolean isEqual(SetStatus set) {
     return set.current() != null
         && set.members().stream().allMatch(member -> member.reachable() && member.equal());
   }
 
-  /** The document of {@code files status}. */
+  /** Returns the JSON output of {@code files status}. */
   static ObjectNode status(List<SetStatus> sets) {
     ObjectNode document = JSON.objectNode().put("version", 1);
     ArrayNode list = document.putArray("sets");
@@ -54,8 +57,8 @@ final class SetsJson {
   }
 
   /**
-   * In a line each, for {@code status} and its page, which everybody may see: no paths, nor words
-   * of a check.
+   * Returns a summary of each file set for {@code status} and the status page. Anyone may see the
+   * summary, so it contains no paths and no output of check programs.
    */
   static ArrayNode overview(List<SetStatus> sets) {
     ArrayNode list = JSON.arrayNode();
@@ -75,12 +78,12 @@ final class SetsJson {
     return list;
   }
 
-  /** A document that is about one version. */
+  /** Returns a top-level JSON document that describes one file set version. */
   static ObjectNode version(SetVersion version) {
     return JSON.objectNode().put("version", 1).setAll(facts(version));
   }
 
-  /** A version in a list of them. */
+  /** Returns the fields of one file set version, for embedding in a larger document. */
   static ObjectNode facts(SetVersion version) {
     return JSON.objectNode()
         .put("number", version.number())

@@ -20,14 +20,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The lines in which files of two trees differ, as far as who asks may see them. */
+/**
+ * Produces line diffs of changed files, limited to the files that the client is allowed to read.
+ */
 final class ShownLines {
   private static final Logger log = LoggerFactory.getLogger(ShownLines.class);
 
-  /** Larger files are named without their lines. */
+  /** Files larger than this are listed without a line diff. */
   private static final int MOST_BYTES = 256 * 1024;
 
-  /** So are those that come after so much text. */
+  /** Once the diffs reach this total size, the remaining files are listed without a line diff. */
   private static final int MOST_CHARS = 1024 * 1024;
 
   private final FileSets sets;
@@ -38,9 +40,10 @@ final class ShownLines {
   private int chars;
 
   /**
-   * Between a tree and the live one of this host.
+   * Prepares a comparison between a baseline manifest and this host's current files.
    *
-   * @param readers one of these has to be able to read a file; 0 if nobody has to
+   * @param readers the mode bits of which a file needs at least one for its contents to be shown; 0
+   *     shows all files
    */
   ShownLines(FileSets sets, FileSet set, Manifest before, Manifest live, int readers) {
     this.sets = sets;
@@ -50,7 +53,10 @@ final class ShownLines {
     this.readers = readers;
   }
 
-  /** Adds them, or why there are none; nothing where no contents differ. */
+  /**
+   * Adds the line diff to the file's JSON object, or the reason why the diff is hidden. Adds
+   * nothing if the contents are equal.
+   */
   void into(ObjectNode file, TreeDiff.Change change) {
     TreeEntry old = file(change.before());
     TreeEntry now = file(change.after());
@@ -80,7 +86,8 @@ final class ShownLines {
     } catch (CharacterCodingException e) {
       file.put("hidden", "binary");
     } catch (IOException e) {
-      // Edits that another member has not published are there alone.
+      // Another member's unpublished edits exist only on that member, so their contents cannot be
+      // read here.
       log.debug(
           "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
           set.name(),
@@ -95,8 +102,8 @@ final class ShownLines {
   }
 
   /**
-   * What is edited here and in no version is in the live file alone. Whatever has taken its place
-   * since is not shown, nor what a link leads to: the hash tells.
+   * Reads the local file, which is the only source of unpublished edits. Falls back to the stored
+   * contents if the file has become a symbolic link or no longer matches the entry's hash.
    */
   private byte[] live(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());

@@ -12,7 +12,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** {@code files-status}: whether all members hold the same, as they last told or read anew. */
+/**
+ * Handles {@code files-status}, which reports whether all members have the same files. Uses the
+ * members' last reports, or a new scan if the request asks for verification.
+ */
 final class StatusVerb implements Verb {
   private final FileSets sets;
 

@@ -10,22 +10,28 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** What differs between two trees, but for times, which make no version. */
+/**
+ * Compares two directory trees. Timestamps are ignored, because a timestamp change does not create
+ * a new version.
+ */
 final class TreeDiff {
   private TreeDiff() {}
 
-  /** One path, as it was and as it is; null where it is not. */
+  /** The old and new state of one path. A side is null if the path does not exist on that side. */
   record Change(@Nullable TreeEntry before, @Nullable TreeEntry after) {
     String path() {
       return Objects.requireNonNull(after == null ? before : after).path();
     }
 
-    /** {@code added}, {@code removed} or {@code changed}. */
+    /** Returns {@code added}, {@code removed} or {@code changed}. */
     String word() {
       return before == null ? "added" : after == null ? "removed" : "changed";
     }
 
-    /** What of it, if it is on both sides. */
+    /**
+     * Returns the names of the attributes that differ. The list is empty if the path was added or
+     * removed.
+     */
     List<String> what() {
       List<String> what = new ArrayList<>();
       if (before != null && after != null) {
@@ -47,7 +53,7 @@ final class TreeDiff {
     }
   }
 
-  /** By path. */
+  /** Returns the changes between two manifests, sorted by path. */
   static List<Change> of(Manifest before, Manifest after) {
     Map<String, TreeEntry> old = new TreeMap<>();
     before.entries().forEach(entry -> old.put(entry.path(), entry));
@@ -63,7 +69,7 @@ final class TreeDiff {
     return changes;
   }
 
-  /** Whether one is not the other, or one of them is not there. */
+  /** Returns whether the entries have different attributes, or exactly one entry is null. */
   static boolean differ(@Nullable TreeEntry one, @Nullable TreeEntry other) {
     if (one == null || other == null) {
       return one != null || other != null;

@@ -1,4 +1,7 @@
-/** What operators have of file sets: verbs of the control socket, metrics, a part of the status. */
+/**
+ * Exposes file sets to operators through control commands, metrics and a section of the status.
+ * Start with {@link FilesPart}.
+ */
 @NullMarked
 package io.ssyncd.daemon.files;
 

@@ -7,10 +7,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Which executables are run, and for how long they may.
+ * The configured hook programs and their timeout.
  *
- * @param commands program and arguments, by event; never a line for a shell
- * @param timeout a run that takes longer is killed, with its children
+ * @param commands the program and arguments for each event, which run without a shell
+ * @param timeout the time after which a hook and its child processes are killed
  */
 public record HookConfig(SortedMap<HookEvent, List<String>> commands, Duration timeout) {
   public HookConfig {

@@ -4,32 +4,38 @@ import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import java.util.Locale;
 
-/** What a hook can be run on; the words are keys of the configuration. */
+/**
+ * The events that can trigger a hook. Each event has a key in the configuration section {@code
+ * hooks}.
+ */
 public enum HookEvent {
-  /** This node does not lead: after its start, and when it has given up leadership. */
+  /** This member became a follower, at startup or after giving up leadership. */
   FOLLOWER,
-  /** This node was elected. */
+  /** This member was elected leader. */
   ELECTED,
-  /** Everything that was acknowledged is in its table. */
+  /** The new leader has applied all committed log entries. */
   CAUGHT_UP,
-  /** Its Pounds and kernel are written. */
+  /** The new leader has started to write the replicated records to Pound and the kernel. */
   WRITING,
-  /** They were written. */
+  /** The new leader has finished writing the replicated records to Pound and the kernel. */
   VERIFIED,
-  /** It collects sessions. */
+  /** The leader has started to replicate changes from its local Pound and kernel. */
   INGESTING,
-  /** It leads no more, and stops what it does as a leader. */
+  /** This member is no longer the leader and is stopping its leader tasks. */
   DRAINING,
-  /** No majority is in reach. */
+  /** This member can no longer reach a quorum. */
   QUORUM_LOST,
-  /** A majority is in reach: for the first time, or again. */
+  /** This member has reached a quorum, for the first time or after a loss. */
   QUORUM_BACK,
-  /** Each of these. */
+  /** Matches every state change and every quorum change. */
   ANY,
-  /** A dataset is live here: its writers may start. */
+  /**
+   * A dataset became writable on this member, so the applications that write to the dataset may
+   * start.
+   */
   DATA_LIVE;
 
-  /** The word in lower case, its parts joined by hyphens. */
+  /** Returns the constant's name in lower case with hyphens, such as {@code quorum-lost}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -27,21 +27,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs hooks: one at a time, in the order of the changes, on a thread of its own, so that none ever
- * holds the node. {@value #MAX_WAITING} may wait; when more would, the oldest is left out, for the
- * newest state is what counts, and that is said. Thread-safe.
+ * Runs hooks one at a time, in event order, on a dedicated thread so that a hook never blocks the
+ * node. At most {@value #MAX_WAITING} runs are queued. On overflow the oldest run is dropped with a
+ * warning, because the newest state matters most. Thread-safe.
  */
 public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseable {
-  /** How many runs may wait. */
   static final int MAX_WAITING = 64;
 
-  /** How long a run that was left out is shown. */
+  /** How long the status shows a warning after a hook run was dropped. */
   private static final Duration SKIP_SHOWN = Duration.ofHours(1);
 
-  /** What the end of the daemon leaves to the runs that wait. */
+  /** How long queued hooks may continue to run when the daemon shuts down. */
   private static final Duration LAST = Duration.ofSeconds(5);
 
-  /** In the counts, beside the results of runs. */
+  /** The result label under which dropped hook runs are counted. */
   private static final String SKIPPED = "skipped";
 
   private static final Logger log = LoggerFactory.getLogger(Hooks.class);
@@ -64,9 +63,9 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   private record Run(HookEvent event, List<String> command, Map<String, String> variables) {}
 
   /**
-   * What was counted.
+   * Identifies a counter of hook runs.
    *
-   * @param event the event's word
+   * @param event the configuration key of the event
    * @param result {@code ok}, {@code failed}, {@code timeout}, {@code not-started} or {@code
    *     skipped}
    */
@@ -79,10 +78,8 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   }
 
   /**
-   * Hooks of a node.
-   *
-   * @param node its name
-   * @param cluster its cluster's
+   * @param node this member's name
+   * @param cluster the cluster's name
    */
   public Hooks(HookConfig config, String node, String cluster) {
     this.config = config;
@@ -90,13 +87,13 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     this.cluster = cluster;
   }
 
-  /** Begins to run what waits. */
+  /** Starts the thread that runs the queued hooks. */
   public Hooks begin() {
     thread.start();
     return this;
   }
 
-  /** Others are run from now on; those that wait are run as they were. */
+  /** Replaces the hook configuration. Runs that are already queued keep their old commands. */
   public void exchange(HookConfig next) {
     lock.lock();
     try {
@@ -123,8 +120,9 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
   }
 
   /**
-   * A dataset is live here. Passed over once the node leads no more: behind {@code draining} it
-   * would start writers that nothing stops.
+   * Queues the {@code data-live} hook for a dataset that became writable. Does nothing if this
+   * member is no longer the leader: after the {@code draining} hook, nothing would stop the
+   * applications that {@code data-live} starts.
    */
   public void dataLive(String set) {
     lock.lock();
@@ -140,7 +138,10 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     }
   }
 
-  /** Whether the node does not lead, as far as was heard, and no hook waits or runs. */
+  /**
+   * Returns whether this member is not the leader, according to the last state change, and no hook
+   * is queued or running.
+   */
   public boolean haveSteppedDown() {
     lock.lock();
     try {
@@ -187,7 +188,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     return all;
   }
 
-  // ---- the thread ----
+  // The following methods run on the hook thread.
 
   private void work() {
     try {
@@ -203,14 +204,17 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     try {
       return new ProgramRun(next.command(), next.variables(), config.timeout()).run();
     } catch (RuntimeException e) {
-      // The others are to be run all the same.
+      // Catch the exception so that the remaining hooks still run.
       log.error("Hook {} failed because of an internal error.", next.event().word(), e);
       return new ProgramRun.End(
           ProgramRun.Result.FAILED, "an internal error occurred; see the daemon's log", List.of());
     }
   }
 
-  /** Waits for one; null at the end. */
+  /**
+   * Blocks until a hook run is queued. Returns null when the runner is closing and the queue is
+   * empty.
+   */
   private @Nullable Run next() throws InterruptedException {
     lock.lockInterruptibly();
     try {
@@ -255,9 +259,7 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     counts.merge(new Count(event.word(), result), 1L, Long::sum);
   }
 
-  // ---- anybody ----
-
-  /** How often each hook ended how, since the daemon's start. */
+  /** Returns the number of hook runs since the daemon started, by event and result. */
   public SortedMap<Count, Long> counts() {
     lock.lock();
     try {
@@ -300,7 +302,10 @@ public final class Hooks implements NodeChange.Listener, StatusPart, AutoCloseab
     }
   }
 
-  /** Runs what waits for some seconds more, then kills what runs. Waits for that. */
+  /**
+   * Lets queued hooks run for a short grace period, then kills the running hook. Blocks briefly
+   * until the hook thread exits.
+   */
   @Override
   public void close() {
     lock.lock();

@@ -7,13 +7,16 @@ import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportReport;
 import java.util.Locale;
 
-/** How an import stands, as a document. */
+/** Formats the progress of an import from a legacy master as JSON. */
 final class ImportJson {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private ImportJson() {}
 
-  /** Refused records are for the operator to know of; those of a full table as well. */
+  /**
+   * Returns a failure code if any record was rejected or did not fit into the replicated state, so
+   * that the operator notices.
+   */
   static int exit(ImportReport report) {
     boolean refused =
         report.tableFull() > 0

@@ -30,17 +30,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code import}: takes over from an old master while its client listens; an item a second says how
- * it goes. One at a time. When the client has enough, or leaves, it ends, and what was taken stays.
+ * Handles {@code import}, which copies records from a legacy master and reports progress every
+ * second. Only one import runs at a time. The import stops when the client cancels or disconnects,
+ * and the records imported so far are kept.
  */
 final class ImportVerb implements Verb {
-  /** Rates of Linux; no other kernel has these tables. */
+  /**
+   * The accepted range of the Linux timer frequency (HZ), which converts xt_recent timestamps from
+   * jiffies.
+   */
   private static final int LEAST_HZ = 24;
 
   private static final int MOST_HZ = 10_000;
   private static final Duration LONGEST = Duration.ofDays(30);
 
-  /** One whose client has left ends with its next item, a second later at most, and its commit. */
+  /**
+   * How long a new import waits for the previous import to stop. An import detects a disconnected
+   * client within a second, and then needs one more commit.
+   */
   private static final Duration LEAVING = Duration.ofSeconds(3);
 
   private static final Logger log = LoggerFactory.getLogger(ImportVerb.class);
@@ -56,12 +63,12 @@ final class ImportVerb implements Verb {
     this.options = options;
   }
 
-  /** How the import stands that runs; empty if none does. */
+  /** Returns the progress of the running import, or empty if no import is running. */
   Optional<ImportReport> now() {
     return Optional.ofNullable(running).map(ImportRun::report);
   }
 
-  /** The same, or how the last one ended. */
+  /** Returns the progress of the running import, or else the final report of the last import. */
   Optional<ImportReport> latest() {
     return now().or(() -> Optional.ofNullable(last));
   }
@@ -125,7 +132,10 @@ final class ImportVerb implements Verb {
     }
   }
 
-  /** Who is told of the end may begin the next one: by then this one is over. */
+  /**
+   * Runs the import and releases the permit before the result is sent, so that the client can start
+   * another import immediately.
+   */
   private ImportReport runToItsEnd(ImportRun run, Reply reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {
     try {
@@ -137,7 +147,9 @@ final class ImportVerb implements Verb {
     }
   }
 
-  /** The client that asked for an import. */
+  /**
+   * Sends import progress to the client, and checks whether the client has cancelled the import.
+   */
   private record Listening(Reply reply) implements ImportRun.Progress {
     @Override
     public void at(ImportReport so) throws IOException {

@@ -38,7 +38,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All that a node does for an old pair beside it, and how that stands. */
+/**
+ * Runs the services for the legacy C++ ssyncd (import, legacy backups and the legacy control
+ * socket) and reports their status.
+ */
 public final class Legacy implements StatusPart, NodeChange.Listener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Legacy.class);
 
@@ -51,30 +54,34 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
   private volatile @Nullable BackupListener backups;
   private volatile @Nullable OldSocket oldSocket;
 
-  /** Of a node; nothing is begun yet. */
+  /** Creates the services without starting them. */
   public Legacy(Settings settings, SyncNode node) {
     this.settings = settings;
     this.node = node;
     this.imports = new ImportVerb(node, this::importOptions);
   }
 
-  /** Verbs of the control socket. */
+  /** Returns the control socket handlers, by command name. */
   public Map<String, Verb> verbs() {
     return Map.of("import", imports);
   }
 
-  /** For Prometheus. */
+  /** Returns the Prometheus collector for imports and legacy backups. */
   public LegacyCollector collector() {
     return new LegacyCollector(imports::latest, this::backupFigures);
   }
 
-  /** What the old tool's requests are answered with; before {@link #begin}. */
+  /**
+   * Sets the handler that executes the legacy tool's requests. Must be called before {@link
+   * #begin}.
+   */
   public void answerWith(Requests requests) {
     verbs = requests;
   }
 
   /**
-   * Begins to serve old backups and the old tool, as far as that is wanted; the node is started.
+   * Starts to serve legacy backups and the legacy tool, where configured. The node must already be
+   * running.
    */
   public void begin() {
     Settings.Legacy wanted = settings.legacy();
@@ -102,7 +109,7 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
     }
   }
 
-  /** From when on its table has all that was acknowledged. */
+  /** Returns whether the state is that of a leader that has applied all committed log entries. */
   private static boolean leads(NodeState state) {
     return state == NodeState.WRITING
         || state == NodeState.VERIFIED
@@ -203,7 +210,10 @@ public final class Legacy implements StatusPart, NodeChange.Listener, AutoClosea
     return file(pound, name).filter(Files::exists).flatMap(file -> read(file, name));
   }
 
-  /** The old master may name farms by words that no file of this host can have. */
+  /**
+   * Returns the path of the farm's pound.cfg. Returns empty if the legacy master sent a farm name
+   * that is not valid in a path on this host.
+   */
   static Optional<Path> file(PoundEndpoints pound, String farm) {
     try {
       return pound.configuration(farm);

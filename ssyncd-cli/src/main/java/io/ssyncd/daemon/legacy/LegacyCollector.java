@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** How an import goes, and what old backups are served. */
+/** Exports Prometheus metrics for imports from a legacy master and for connected legacy backups. */
 public final class LegacyCollector implements MultiCollector {
   private final Supplier<Optional<ImportReport>> imports;
 

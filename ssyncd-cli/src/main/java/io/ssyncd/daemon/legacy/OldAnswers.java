@@ -17,14 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers requests of the old tool: asks the verb that {@code ssyncdctl} asks, and puts what it
- * says into the old daemon's words, typos included. The protocol knows no errors: their text is an
- * old one, or the daemon's log has it.
+ * Executes a request of the legacy tool through the regular control handlers, and formats the
+ * result exactly as the C++ daemon did, including its typos. The legacy protocol has no error
+ * responses, so a failure produces the legacy error text or is only logged.
  */
 final class OldAnswers {
   /**
-   * What the answers that are being made or sent take together, in bytes; one that finds no room is
-   * cut. The old tool takes so much.
+   * The limit on the total size of all responses being built or sent. A response that exceeds the
+   * limit is truncated. The legacy tool accepts a response of this size.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 
@@ -44,16 +44,22 @@ final class OldAnswers {
     this.maxBytes = maxBytes;
   }
 
-  /** An answer, which takes room until it is closed. */
+  /**
+   * A response to the legacy tool. The response counts towards the shared memory limit until it is
+   * closed.
+   */
   interface Answer extends AutoCloseable {
-    /** The bytes to send, without an end mark: the old daemon closes the connection behind them. */
+    /**
+     * Returns the bytes to send. There is no terminator, because the legacy protocol ends a
+     * response by closing the connection.
+     */
     byte[] bytes();
 
     @Override
     void close();
   }
 
-  /** Asks; the answer is to be closed when it is sent. */
+  /** Executes the request. The caller must close the response after sending it. */
   Answer answer(OldRequest request) throws IOException {
     OldText text = new OldText();
     try {
@@ -143,7 +149,7 @@ final class OldAnswers {
     return asked;
   }
 
-  /** Takes a verb's answer. */
+  /** Captures a control handler's reply in memory. */
   private static final class Asked implements Reply {
     private final Consumer<JsonNode> items;
     private int exit = Exit.INTERNAL;
@@ -165,7 +171,7 @@ final class OldAnswers {
       return result;
     }
 
-    /** Whether no feed of that kind ran before. */
+    /** Returns whether replication of this record kind was entirely stopped before the command. */
     boolean first() {
       return result.path("first").asBoolean();
     }
@@ -191,7 +197,7 @@ final class OldAnswers {
     }
   }
 
-  /** An answer that grows, in bytes: session keys are no text. */
+  /** Accumulates a response as bytes, because session keys need not be valid text. */
   private final class OldText implements Answer {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final OldListing listing = new OldListing(this::add);

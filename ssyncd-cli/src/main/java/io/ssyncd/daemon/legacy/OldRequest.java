@@ -8,14 +8,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * A request of the old tool: {@code ef ab | 07 | len u16 | command u8}, and of some commands {@code
- * n u8, name[n]}. The length is true.
+ * A request of the legacy tool. The wire format is {@code ef ab | 07 | len u16 | command u8},
+ * followed for some commands by {@code n u8, name[n]}. The length field is the size of the whole
+ * request.
  *
- * @param command what is wanted
- * @param name of a farm or a table; empty where the command has none
+ * @param command the requested operation
+ * @param name the farm or table name; empty if the command takes no name
  */
 record OldRequest(Command command, String name) {
-  /** The longest request that the original reads, in bytes. */
+  /** The size of the longest request that the C++ ssyncd accepts. */
   static final int MAX_BYTES = 1024;
 
   private static final int HEAD_BYTES = 6;
@@ -29,7 +30,7 @@ record OldRequest(Command command, String name) {
     NAME
   }
 
-  /** The commands, by their number on the wire. */
+  /** The legacy tool's commands, with their numbers in the wire protocol. */
   enum Command {
     START_HTTP(2, Argument.NAME),
     STOP_HTTP(3, Argument.NAME),
@@ -49,7 +50,7 @@ record OldRequest(Command command, String name) {
     MODE(17, Argument.NONE),
     QUIT(18, Argument.NONE),
     COUNT_HTTP(19, Argument.NONE),
-    /** A number that is none of these. */
+    /** Stands for any unrecognised command number. */
     UNKNOWN(0, Argument.NONE);
 
     private final int number;
@@ -71,9 +72,10 @@ record OldRequest(Command command, String name) {
   }
 
   /**
-   * How long a request is that begins so; 0 while that is not known, -1 if it is none.
+   * Returns the total request length from the header, 0 if more bytes are needed, or -1 if the
+   * header is invalid.
    *
-   * @param bytes the first {@code count} of which are there
+   * @param bytes a buffer whose first {@code count} bytes have been received
    */
   static int length(byte[] bytes, int count) {
     int[] head = {0xef, 0xab, 7};
@@ -89,7 +91,10 @@ record OldRequest(Command command, String name) {
     return length < HEAD_BYTES || length > MAX_BYTES ? -1 : length;
   }
 
-  /** What a whole request says; empty if its fields do not fill it. */
+  /**
+   * Parses a complete request. Returns empty if the name is missing, is not UTF-8 or does not match
+   * the request length.
+   */
   static Optional<OldRequest> read(byte[] bytes, int length) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
     Command command = Command.of(in.get(HEAD_BYTES - 1) & 0xff);

@@ -28,11 +28,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The old tool's control socket: one request a connection, its answer, and the end. Served while
- * nothing else is in its place; tried again until then. Thread-safe.
+ * Serves the legacy tool's control socket, with one request and one response per connection. If the
+ * socket path is occupied, creation is retried periodically. Thread-safe.
  */
 final class OldSocket implements AutoCloseable {
-  /** How many clients may be connected. */
   static final int MAX_CONNECTIONS = 16;
 
   private static final Duration PATIENCE = Duration.ofSeconds(10);
@@ -45,7 +44,7 @@ final class OldSocket implements AutoCloseable {
   private final OldAnswers answers;
   private final Duration patience;
 
-  /** When each client was taken, or began to be answered. */
+  /** The time of each connected client's last activity, from {@link System#nanoTime}. */
   private final Map<SocketChannel, Long> open = new ConcurrentHashMap<>();
 
   private final RepeatedFailure complaints = new RepeatedFailure();
@@ -66,19 +65,20 @@ final class OldSocket implements AutoCloseable {
     this.patience = patience;
   }
 
-  /** Begins to serve, as soon as its place is free. */
+  /** Starts a background task that creates the socket as soon as its path is free. */
   OldSocket begin() {
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(this::look, 0, LOOK.toMillis(), TimeUnit.MILLISECONDS);
     return this;
   }
 
-  /** How many requests were none. */
   long malformed() {
     return malformed.get();
   }
 
-  /** How many clients found no room. */
+  /**
+   * Returns the number of connections that were closed because the connection limit was reached.
+   */
   long refused() {
     return refused.get();
   }
@@ -142,7 +142,8 @@ final class OldSocket implements AutoCloseable {
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
-        // Without descriptors it fails at once, and goes on failing.
+        // When file descriptors are exhausted, accept fails immediately and repeatedly, so limit
+        // the logging and back off.
         long failures = complaints.toSay(System.nanoTime());
         if (failures > 0) {
           log.warn(
@@ -161,7 +162,8 @@ final class OldSocket implements AutoCloseable {
       if (request.isEmpty()) {
         return;
       }
-      // A verb takes as long as it takes: only the client is hurried.
+      // Suspend the idle timeout while the command runs, because the timeout is meant only for slow
+      // clients.
       open.replace(client, System.nanoTime() + TimeUnit.HOURS.toNanos(1));
       try (OldAnswers.Answer answer = answers.answer(request.get())) {
         send(client, answer.bytes());
@@ -183,7 +185,10 @@ final class OldSocket implements AutoCloseable {
     }
   }
 
-  /** Reads the request; empty if there is none. What is malformed has its answer by then. */
+  /**
+   * Reads one request. Returns empty if the client sent nothing or a malformed request; a malformed
+   * request has then already received an error response.
+   */
   private Optional<OldRequest> request(SocketChannel client) throws IOException {
     ByteBuffer in = ByteBuffer.allocate(OldRequest.MAX_BYTES);
     int length = 0;

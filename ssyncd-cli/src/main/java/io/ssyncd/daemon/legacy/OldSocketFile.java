@@ -13,14 +13,14 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 
 /**
- * A socket in a directory that everybody may write to, as the old tool wants it in {@code /tmp}. It
- * is made in a directory of the daemon's own beside it, with mode 0600, and then linked to its
- * place, which fails where anything is, be it a symbolic link: there is no moment in which it can
- * be reached by others, and nothing that is not ours is followed or replaced.
+ * A listening socket in a world-writable directory, because the legacy tool expects its socket in
+ * {@code /tmp}. The socket is created with mode 0600 in a private directory and then hard-linked to
+ * its path. Linking fails if anything exists at the path, even a symbolic link. Other users can
+ * therefore never connect, and their files are never followed or replaced.
  *
- * @param channel listens
- * @param path its place
- * @param inode what lies there, to know it again
+ * @param channel the listening channel
+ * @param path the socket's final path
+ * @param inode the socket's inode number, used to detect that the file was replaced
  */
 record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
   private static final int FILE_TYPE = 0170000;
@@ -30,9 +30,9 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
   private static final int BACKLOG = 16;
 
   /**
-   * Listens.
+   * Creates the socket and starts listening.
    *
-   * @throws IOException if its place is taken, or not to be trusted; says by what
+   * @throws IOException if the path is occupied or its directory is unsafe
    */
   static OldSocketFile listen(Path path) throws IOException {
     Path directory = path.toAbsolutePath().getParent();
@@ -66,7 +66,10 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     }
   }
 
-  /** Where everybody may remove what is ours, somebody could put a socket of theirs there. */
+  /**
+   * Rejects a world-writable directory without the sticky bit, because any user could replace the
+   * socket in such a directory.
+   */
   private static void requireTrustworthy(Path directory) throws IOException {
     int mode = (int) Files.getAttribute(directory, "unix:mode");
     if ((mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0) {
@@ -77,7 +80,11 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     }
   }
 
-  /** Removes what a dead daemon of the same user left; leaves everything else. */
+  /**
+   * Deletes a stale socket that belongs to the given user.
+   *
+   * @throws IOException if the path is in use or holds any other file
+   */
   private static void removeStale(Path path, Object user) throws IOException {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
@@ -98,7 +105,7 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     return all.values().iterator().next();
   }
 
-  /** Whether it is still in its place. */
+  /** Returns whether the path still refers to this socket's inode. */
   boolean isThere() {
     try {
       return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
@@ -108,7 +115,7 @@ record OldSocketFile(ServerSocketChannel channel, Path path, Object inode) {
     }
   }
 
-  /** Closes it, and removes it if it is still in its place. */
+  /** Closes the channel, and deletes the file unless the file has been replaced. */
   void close() throws IOException {
     channel.close();
     if (isThere()) {

@@ -1,12 +1,12 @@
 /**
- * Beside an old pair: what an operator asks of an old master, the old tool's socket, and what old
- * backups are served.
+ * Supports migration from the legacy C++ ssyncd: imports records from a legacy master, serves the
+ * legacy tool's socket, and sends records to legacy backups. Start with {@link Legacy}.
  *
- * <p>The legacy tool's socket may have to be in {@code /tmp}. The daemon creates it with mode 0600
- * in a private directory and then links it into place, which fails if any file or symbolic link
- * exists at that path. Only a dead socket of the same user is replaced.
+ * <p>The legacy tool's socket may have to be in {@code /tmp}. The daemon creates the socket with
+ * mode 0600 in a private directory and then links it into place, which fails if any file or
+ * symbolic link exists at that path. Only a stale socket of the same user is replaced.
  *
- * <p>An import has to estimate what the legacy protocol does not tell:
+ * <p>An import has to estimate two things that the legacy protocol omits:
  *
  * <ul>
  *   <li>The legacy master sends {@code xt_recent} timestamps in jiffies but not its current jiffies

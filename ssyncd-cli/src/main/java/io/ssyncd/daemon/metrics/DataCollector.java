@@ -9,11 +9,12 @@ import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Datasets as metrics. What is not known is left out: a zero would be a wrong answer. */
+/**
+ * Exports dataset metrics. Unknown values are omitted, because reporting zero would be misleading.
+ */
 public final class DataCollector implements MultiCollector {
   private final Supplier<List<DatasetStatus>> sets;
 
-  /** Of these. */
   public DataCollector(Supplier<List<DatasetStatus>> sets) {
     this.sets = sets;
   }

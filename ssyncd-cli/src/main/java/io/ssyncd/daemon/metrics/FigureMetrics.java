@@ -8,11 +8,14 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** What endpoints count and measure beside what all of them do: {@code ssyncd_} and its name. */
+/**
+ * Exports the metrics that are specific to Pound, xt_recent or nftables endpoints. Each metric name
+ * gets the prefix {@code ssyncd_}.
+ */
 final class FigureMetrics {
   private FigureMetrics() {}
 
-  /** By name, in order. */
+  /** Adds the endpoint-specific metrics to the scrape, sorted by name. */
   static void add(List<NodeStatus.FeedStatus> feeds, Metrics all) {
     SortedMap<String, Figure> byName = new TreeMap<>();
     feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));

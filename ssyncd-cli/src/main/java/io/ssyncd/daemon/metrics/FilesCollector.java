@@ -5,7 +5,7 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.ssyncd.log.LogFigures;
 import java.util.function.Supplier;
 
-/** What the log takes on the disk, as metrics. */
+/** Exports metrics on the disk usage of the Raft log and its snapshots. */
 final class FilesCollector implements MultiCollector {
   private final Supplier<LogFigures> figures;
 

@@ -8,11 +8,10 @@ import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
-/** How the sinks stand that are kept current while another node leads. */
+/** Exports metrics on standby sync, a follower's continuous writes to its Pound and kernel. */
 public final class FollowedCollector implements MultiCollector {
   private final Supplier<FollowedSinks> followed;
 
-  /** Of these. */
   public FollowedCollector(Supplier<FollowedSinks> followed) {
     this.followed = followed;
   }

@@ -8,11 +8,10 @@ import io.ssyncd.daemon.metrics.Metrics.Point;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** How the runs of hooks ended. */
+/** Exports the number of hook runs, by event and result. */
 public final class HooksCollector implements MultiCollector {
   private final Supplier<? extends Map<Hooks.Count, Long>> counts;
 
-  /** Of these counts. */
   public HooksCollector(Supplier<? extends Map<Hooks.Count, Long>> counts) {
     this.counts = counts;
   }

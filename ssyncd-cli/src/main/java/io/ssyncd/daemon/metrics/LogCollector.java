@@ -7,7 +7,10 @@ import io.ssyncd.daemon.metrics.Metrics.Point;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** What the log counts: bounds that were reached, strangers, certificates that were refused. */
+/**
+ * Exports the event counters of the Raft log and its transport, such as exceeded limits,
+ * unauthenticated peers and rejected certificates.
+ */
 final class LogCollector implements MultiCollector {
   private final Supplier<Map<String, Long>> counts;
 

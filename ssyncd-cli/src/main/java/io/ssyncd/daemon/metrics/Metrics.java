@@ -9,11 +9,14 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.ssyncd.session.Feed;
 import java.util.stream.Stream;
 
-/** The metrics of a scrape. Their names and labels are what dashboards and alerts are made of. */
+/**
+ * Builds the metrics of one Prometheus scrape. Dashboards and alerts depend on the metric names and
+ * labels.
+ */
 final class Metrics {
   private final MetricSnapshots.Builder all = MetricSnapshots.builder();
 
-  /** A value, and of what. */
+  /** One sample of a metric, with its labels. */
   record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
       this(value, Metrics.labels(feed));
@@ -24,7 +27,7 @@ final class Metrics {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 
-  /** A gauge of this node alone. */
+  /** Adds a gauge with a single unlabelled value. */
   Metrics gauge(String name, String help, double value) {
     return gauge(name, help, Stream.of(new Point(value, Labels.EMPTY)));
   }
@@ -42,7 +45,7 @@ final class Metrics {
     return this;
   }
 
-  /** Scraped with {@code _total} behind its name. */
+  /** Adds a counter. The Prometheus client appends {@code _total} to the name. */
   Metrics counter(String name, String help, Stream<Point> points) {
     CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
     points.forEach(

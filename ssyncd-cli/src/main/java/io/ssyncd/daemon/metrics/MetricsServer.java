@@ -18,11 +18,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Answers Prometheus at {@code /metrics} from the node's status at that moment, and browsers with
- * the status page.
+ * An HTTP server that serves Prometheus metrics at {@code /metrics}, and the status page at other
+ * paths.
  */
 public final class MetricsServer implements AutoCloseable {
-  /** Scrapes have threads left when browsers that do not read hold all places of the page. */
+  /**
+   * Two threads more than the status page may use, so that stalled browsers cannot block Prometheus
+   * scrapes.
+   */
   private static final int THREADS = StatusPage.MOST_AT_ONCE + 2;
 
   private static final int MOST_WAITING = 100;
@@ -31,15 +34,15 @@ public final class MetricsServer implements AutoCloseable {
   private final StatusPage page;
 
   /**
-   * Begins to listen.
+   * Starts the HTTP server.
    *
-   * @param listen where; port 0 takes a free one
-   * @param page answers all that is not Prometheus; closed with this
-   * @param status the node's
-   * @param counts the log's, by name
-   * @param files the log's on the disk
-   * @param more what else there is to collect
-   * @throws IOException if the port is taken, or the address is not this host's, or nobody's
+   * @param listen the address to bind; port 0 selects a free port
+   * @param page handles all non-Prometheus requests, and is closed with this server
+   * @param status supplies the node's status
+   * @param counts supplies the Raft log's event counters, by name
+   * @param files supplies the Raft log's disk usage
+   * @param more additional collectors
+   * @throws IOException if the port is in use, or the address is not local or cannot be resolved
    */
   public MetricsServer(
       InetSocketAddress listen,
@@ -50,7 +53,7 @@ public final class MetricsServer implements AutoCloseable {
       MultiCollector... more)
       throws IOException {
     if (listen.isUnresolved()) {
-      // To the server no address means all of them.
+      // An unresolved address is null, which would make the HTTP server listen on all interfaces.
       throw new UnknownHostException("cannot resolve the host name " + listen.getHostString());
     }
     PrometheusRegistry registry = new PrometheusRegistry();
@@ -85,7 +88,7 @@ public final class MetricsServer implements AutoCloseable {
     return threads;
   }
 
-  /** The port that it listens at. */
+  /** Returns the port that the server is bound to. */
   public int port() {
     return server.getPort();
   }

@@ -8,7 +8,7 @@ import io.ssyncd.node.Readiness;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The readiness of all members, as this member knows it. */
+/** Exports each member's readiness for a failover, as last reported to this member. */
 final class ReadinessMetrics {
 
   private ReadinessMetrics() {}

@@ -12,13 +12,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** File sets as metrics. */
+/** Exports file set metrics to Prometheus. */
 public final class SetsCollector implements MultiCollector {
   private static final String REFUSED = "refused_";
 
   private final FileSets sets;
 
-  /** Of these. */
   public SetsCollector(FileSets sets) {
     this.sets = sets;
   }
@@ -108,7 +107,10 @@ public final class SetsCollector implements MultiCollector {
     return version == null ? 0 : version.number();
   }
 
-  /** Nothing where it is not counted: a zero would be a wrong answer. */
+  /**
+   * Returns the counter's value as one sample, or no sample if the counter does not exist, because
+   * zero would be misleading.
+   */
   private static Stream<Point> one(Map<String, Long> counts, String name, double unit) {
     return Stream.ofNullable(counts.get(name)).map(count -> new Point(count / unit, Labels.EMPTY));
   }

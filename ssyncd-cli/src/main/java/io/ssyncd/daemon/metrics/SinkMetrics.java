@@ -8,7 +8,7 @@ import io.ssyncd.node.ScopeReport;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** How the sinks stand, and what their last writes did. */
+/** Exports the state of the writes to Pound and the kernel, and the outcome of the latest write. */
 final class SinkMetrics {
   private static final List<String> STATES =
       List.of("IDLE", "WRITING", "VERIFIED", "PARTIAL", "FAILED");

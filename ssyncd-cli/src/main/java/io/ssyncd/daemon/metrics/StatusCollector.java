@@ -15,7 +15,10 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The node's status as metrics; one consistent status a scrape. */
+/**
+ * Exports the node's status as metrics. Each scrape reads the status once, so the values are
+ * consistent.
+ */
 final class StatusCollector implements MultiCollector {
   private final Supplier<NodeStatus> status;
 

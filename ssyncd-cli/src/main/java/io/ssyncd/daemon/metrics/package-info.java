@@ -1,4 +1,4 @@
-/** The daemon's figures for Prometheus. */
+/** Exports the daemon's metrics to Prometheus. Start with {@link MetricsServer}. */
 @NullMarked
 package io.ssyncd.daemon.metrics;
 

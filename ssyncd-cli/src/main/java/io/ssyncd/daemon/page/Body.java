@@ -6,7 +6,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.GZIPOutputStream;
 
-/** What an answer consists of, as it is and packed. */
+/** An HTTP response body, held both uncompressed and gzip-compressed. */
 record Body(String type, byte[] plain, byte[] packed) {
   static Body of(String type, String text) {
     byte[] plain = text.getBytes(StandardCharsets.UTF_8);
@@ -14,7 +14,7 @@ record Body(String type, byte[] plain, byte[] packed) {
     try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
       out.write(plain);
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // never, into memory
+      throw new UncheckedIOException(e); // Unreachable, because the stream writes to memory.
     }
     return new Body(type + "; charset=utf-8", plain, packed.toByteArray());
   }

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Figures over time in fixed steps: the last {@value #STEPS} of at most {@value #MOST} figures.
- * Thread-safe.
+ * Stores the last {@value #STEPS} fixed-interval samples of at most {@value #MOST} time series, for
+ * the status page's charts. Thread-safe.
  */
 final class History {
   static final int STEPS = 180;
@@ -32,20 +32,18 @@ final class History {
   private long more;
 
   /**
-   * Empty.
-   *
-   * @param step how long each is
+   * @param step the time interval that each sample covers
    */
   History(Duration step) {
     this.stepMs = step.toMillis();
   }
 
   /**
-   * Takes the figures of a moment; those of the same step before it are forgotten.
+   * Records a sample of every series, replacing an earlier sample in the same interval.
    *
-   * @param sinceMs when that is, by a clock that never goes back
-   * @param now the time that is told
-   * @param values by their names; negative if they are not known
+   * @param sinceMs the sample time on a monotonic clock
+   * @param now the wall-clock time to display
+   * @param values the values by series name; negative if unknown
    */
   synchronized void add(long sinceMs, Instant now, Map<List<String>, Long> values) {
     long begun = sinceMs / stepMs;
@@ -75,7 +73,10 @@ final class History {
     Arrays.fill(values, STEPS - steps, STEPS, UNKNOWN);
   }
 
-  /** What was not there before was 0 as long as anything is known. */
+  /**
+   * Creates a series with the given latest value. The series is 0 for the earlier intervals since
+   * recording began.
+   */
   private int[] begin(long value) {
     int[] values = new int[STEPS];
     Arrays.fill(values, 0, STEPS - known, UNKNOWN);
@@ -88,8 +89,8 @@ final class History {
   }
 
   /**
-   * All of it, each from its oldest step to the newest; null where nothing is known. And how many
-   * figures there are beside these.
+   * Returns every series from oldest to newest sample, with null for unknown values. Also reports
+   * how many series were omitted because of the limit.
    */
   synchronized ObjectNode json() {
     ObjectNode document = JsonNodeFactory.instance.objectNode();

@@ -4,10 +4,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a browser that asks means this host. A site that has its name lead here reads what we
- * answer as its own, but cannot keep that name out of the request: so only addresses count, which
- * nobody can have lead elsewhere, names without a dot, which nobody can register, and the name that
- * the configuration gives.
+ * Protects the status page against DNS rebinding by checking the HTTP {@code Host} header. Accepts
+ * only values that an attacker cannot register: IP addresses, names without a dot, and the
+ * configured host name.
  */
 final class OwnHost {
   private static final Pattern ADDRESS_OR_SHORT =
@@ -16,13 +15,16 @@ final class OwnHost {
   private final String configured;
 
   /**
-   * @param configured the host of {@code metrics.listen}
+   * @param configured the host part of the setting {@code metrics.listen}
    */
   OwnHost(String configured) {
     this.configured = configured;
   }
 
-  /** By the header {@code Host}. */
+  /**
+   * Returns whether the value of the HTTP {@code Host} header is acceptable. A missing header is
+   * rejected.
+   */
   boolean isMeant(@Nullable String header) {
     if (header == null) {
       return false;

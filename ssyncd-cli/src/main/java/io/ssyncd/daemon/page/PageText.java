@@ -9,10 +9,12 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 
 /**
- * The page, one document with its style and script in it, and the policy under which a browser runs
- * these two and nothing else, asks this host and no other, and makes no text into markup.
+ * The status page as one HTML document with inline style and script. Its Content-Security-Policy
+ * allows only that style and script, allows requests only to this host, and forbids turning strings
+ * into markup.
  *
- * @param edition what the page calls itself: an open one that is told another loads itself anew
+ * @param edition identifies this version of the page; an open page reloads itself when the server
+ *     reports a different value
  */
 record PageText(Body body, String policy, String edition) {
   static PageText load() {
@@ -55,7 +57,7 @@ record PageText(Body body, String policy, String edition) {
           MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
       return "sha256-" + Base64.getEncoder().encodeToString(digest);
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JDK has it
+      throw new IllegalStateException(e); // Unreachable, because every JDK provides SHA-256.
     }
   }
 }

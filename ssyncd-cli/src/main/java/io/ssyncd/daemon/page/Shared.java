@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A document that is made once in a while, for all who ask meanwhile. Thread-safe. */
+/** Caches a JSON response for a fixed time, so that all clients share one copy. Thread-safe. */
 final class Shared {
   private final Supplier<ObjectNode> source;
   private final long ageNanos;
@@ -13,9 +13,9 @@ final class Shared {
   private long madeNanos;
 
   /**
-   * Nothing is made before somebody asks.
+   * Creates an empty cache, which the first request fills.
    *
-   * @param age how old an answer may be
+   * @param age how long a cached response stays valid
    */
   Shared(Supplier<ObjectNode> source, Duration age) {
     this.source = source;

@@ -22,12 +22,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers a browser: the page for any path, as a page was answered before there was this one, and
- * for paths that end with their names {@code status.json}, {@code hour.json} and {@code day.json}.
- * However many look, each of these is made once in a while.
+ * Serves the status page. Paths that end in {@code status.json}, {@code hour.json} or {@code
+ * day.json} return cached JSON, so the cost does not grow with the number of viewers. Every other
+ * path returns the HTML page.
  */
 public final class StatusPage implements HttpHandler, AutoCloseable {
-  /** Answers that are under way at once; a browser asks again. */
+  /** Requests above this limit receive HTTP 503, and the browser retries. */
   public static final int MOST_AT_ONCE = 8;
 
   private static final Logger log = LoggerFactory.getLogger(StatusPage.class);
@@ -47,11 +47,11 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("status-page"));
 
   /**
-   * A page whose curves are empty until {@link #begin}.
+   * Creates a page whose charts stay empty until {@link #begin} is called.
    *
-   * @param host the name or address that the configuration has it listen at
-   * @param now how the cluster stands
-   * @param figures what is drawn over time
+   * @param host the configured listen host name or address
+   * @param now supplies the current cluster status
+   * @param figures supplies the values to chart
    */
   public StatusPage(
       String host, Supplier<ObjectNode> now, Supplier<Map<List<String>, Long>> figures) {
@@ -64,13 +64,13 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
             "day.json", new Shared(day::json, LIVE));
   }
 
-  /** Begins to remember figures. */
+  /** Starts the periodic sampling of values for the charts. */
   public void begin() {
     ScheduledFuture<?> unused =
         clock.scheduleAtFixedRate(this::look, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** One look; what fails is tried again at the next one. */
+  /** Records one sample for the charts. A failure is logged and leaves a gap. */
   void look() {
     try {
       Map<List<String>, Long> now = figures.get();

@@ -1,4 +1,4 @@
-/** The status page: what a browser is shown beside the metrics. */
+/** Serves the HTML status page on the metrics port. Start with {@link StatusPage}. */
 @NullMarked
 package io.ssyncd.daemon.page;
 

@@ -19,15 +19,15 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * {@code -d}: the daemon as a process of its own, in a session without a terminal, that outlives
- * who started it. This process waits until the control socket is answered by that one, and says so
- * with its exit code; what went wrong it says on standard error.
+ * Implements {@code -d}: starts the daemon as a detached process without a terminal. The parent
+ * waits until the daemon responds on the control socket, and reports failure through its exit code
+ * and standard error.
  *
- * <p>The daemon logs to a file, which is cut into four of 8 MiB; what it says before it logs is in
- * the file beside it that ends with {@code .start}.
+ * <p>The daemon's log rotates over four files of 8 MiB. Output from before logging starts goes to a
+ * file with the suffix {@code .start}.
  */
 public final class Background {
-  /** Who started the daemon, in the daemon's environment. */
+  /** The environment variable that passes the launching process's pid to the daemon. */
   private static final String STARTED_BY = "SSYNCD_STARTED_BY";
 
   private static final Duration ANSWER = Duration.ofSeconds(60);
@@ -42,10 +42,10 @@ public final class Background {
   private final PrintStream err;
 
   /**
-   * @param socket the control socket that the daemon will answer
-   * @param logFile where it logs
-   * @param master whether it is to lead before the start counts as done
-   * @param err takes what there is to say
+   * @param socket the daemon's control socket
+   * @param logFile the daemon's log file
+   * @param master whether to wait until the daemon is the leader
+   * @param err receives messages for the operator
    */
   public Background(Path socket, Path logFile, boolean master, PrintStream err) {
     this.socket = socket;
@@ -54,7 +54,7 @@ public final class Background {
     this.err = err;
   }
 
-  /** Whether this process is the daemon that {@link #start} started. */
+  /** Returns whether the current process is the background daemon launched by {@link #start}. */
   public static boolean isDaemon() {
     String by = System.getenv(STARTED_BY);
     return by != null
@@ -65,14 +65,16 @@ public final class Background {
   }
 
   /**
-   * Starts the daemon and waits.
+   * Starts the daemon and waits until the daemon responds.
    *
-   * @param args of this process
-   * @return what to exit with: 0 once it answers
+   * @param args the command-line arguments of this process
+   * @return the exit code, which is 0 if the daemon responded
    */
   public int start(String... args) throws InterruptedException {
     Path said = logFile.resolveSibling(logFile.getFileName() + ".start");
-    boolean another = Files.exists(said); // and perhaps the voice of a daemon that runs
+    boolean another =
+        Files.exists(
+            said); // An existing startup output file may belong to a daemon that is still running.
     Process daemon;
     try {
       if (logFile.toAbsolutePath().getParent() != null) {
@@ -113,7 +115,10 @@ public final class Background {
     return Exit.TRY_AGAIN;
   }
 
-  /** The daemon writes to what lies there, but through no link of somebody else. */
+  /**
+   * Creates the file if it is missing. An existing file is reused, unless it is a link that another
+   * user could have planted.
+   */
   static void claim(Path file) throws IOException {
     try {
       Files.createFile(file);
@@ -168,7 +173,7 @@ public final class Background {
         .process();
   }
 
-  /** The script that starts this program: beside the directory of our own jar. */
+  /** Returns the path of the script {@code bin/ssyncd}, located relative to this class's jar. */
   private static Path program() throws IOException {
     try {
       Path jar =
@@ -184,9 +189,11 @@ public final class Background {
   }
 
   /**
-   * Says what a daemon said that has ended: where that is all, its file is needed no more.
+   * Prints the startup output of a daemon that has exited, and deletes the file if all output was
+   * printed.
    *
-   * @param another whether the file was there before, and may be another daemon's as well
+   * @param another whether the file already existed; such a file may belong to another daemon and
+   *     is kept
    */
   void relayLast(Path said, boolean another) {
     if (relay(said) && !another) {
@@ -198,7 +205,10 @@ public final class Background {
     }
   }
 
-  /** Whether nothing was left out. */
+  /**
+   * Prints the daemon's startup output up to a size limit, and returns whether all output was
+   * printed.
+   */
   private boolean relay(Path said) {
     try {
       byte[] bytes = Files.readAllBytes(said);

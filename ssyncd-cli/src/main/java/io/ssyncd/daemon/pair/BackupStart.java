@@ -17,9 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code ssyncd -B -a IP}: introduces itself to the master until it has a place in its cluster.
- * With data of that cluster it starts at once, whether the master is there or not; with data of
- * another it is told how it comes back empty.
+ * Implements {@code ssyncd -B -a IP}. A backup without data sends join requests until the master
+ * accepts one. A backup with data starts even if the master is unreachable. If the master now leads
+ * a different cluster, startup fails with instructions for rejoining.
  */
 final class BackupStart {
   private static final Logger log = LoggerFactory.getLogger(BackupStart.class);
@@ -33,10 +33,18 @@ final class BackupStart {
     this.master = master;
   }
 
-  /** What a node with data needs; empty if this one has none and has to introduce itself. */
+  /**
+   * Returns the settings for a backup that already has data, or empty if the backup must first join
+   * the cluster.
+   */
   Optional<Settings> withData() throws StartRefused {
     if (node.identity().isEmpty()) {
-      node.memory().write(node.options().dataDir()); // so that what waits is known as a pair's
+      node.memory()
+          .write(
+              node.options()
+                  .dataDir()); // Saving the options now marks the data directory as pair mode while
+                               // the backup waits to
+      // join.
       return Optional.empty();
     }
     Identity identity = node.identity().get();
@@ -87,7 +95,10 @@ final class BackupStart {
         + remembered();
   }
 
-  /** What is remembered is moved away with the directory. */
+  /**
+   * Returns the saved options as command-line flags. The operator must repeat them after moving the
+   * data directory away.
+   */
   private String remembered() {
     PairMemory memory = node.memory();
     boolean usual = node.options().dataDir().equals(PairOptions.USUAL_DATA);
@@ -100,9 +111,9 @@ final class BackupStart {
   }
 
   /**
-   * Introduces itself, once.
+   * Sends one join request to the master.
    *
-   * @return empty if it has no place yet; {@link #lastWord} says why
+   * @return empty if the backup has not been accepted; {@link #lastWord} gives the reason
    */
   Optional<Settings> introduce() throws StartRefused {
     try {
@@ -125,7 +136,10 @@ final class BackupStart {
         node.key());
   }
 
-  /** Whoever listens where the master should be is no more than a stranger. */
+  /**
+   * Logs the reason if it has changed. The text is escaped, because the process at the master's
+   * address is untrusted.
+   */
   private void say(String told) {
     String word = Foreign.shown(told);
     if (!word.equals(lastWord)) {
@@ -134,7 +148,7 @@ final class BackupStart {
     }
   }
 
-  /** What is waited for, in words. */
+  /** Returns a message that explains why the backup is still waiting for the master. */
   String lastWord() {
     return "Waiting for the master at " + master.text() + ": " + lastWord;
   }

@@ -4,13 +4,13 @@ import io.ssyncd.daemon.settings.HostPort;
 import java.util.Optional;
 
 /**
- * {@code --bind}.
+ * The value of the option {@code --bind}.
  *
- * @param host an address, without brackets
- * @param port empty if not said
+ * @param host the address, without IPv6 brackets
+ * @param port empty if no port was given
  */
 record BindAddress(String host, Optional<Integer> port) {
-  /** Empty if the text is neither an address nor an address and a port. */
+  /** Parses {@code HOST} or {@code HOST:PORT}. Returns empty if the text is invalid. */
   static Optional<BindAddress> parse(String text) {
     Optional<HostPort> both = HostPort.parse(text, 1);
     if (both.isPresent()) {

@@ -17,16 +17,21 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Asks a daemon of this host a question of one word that it answers at once. */
+/** Sends a command without arguments to a local daemon's control socket and reads the result. */
 final class ControlQuestion {
-  /** A daemon that hangs, or was stopped, takes a connection and never answers. */
+  /**
+   * A timeout is needed because a hung or suspended daemon accepts connections but never responds.
+   */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private ControlQuestion() {}
 
-  /** The result; empty if nobody answers within {@link #PATIENCE}, or says no. */
+  /**
+   * Returns the command's result, or empty if the command fails or no daemon responds within {@link
+   * #PATIENCE}.
+   */
   static Optional<JsonNode> ask(Path socket, String verb) {
     return ask(socket, verb, PATIENCE);
   }
@@ -51,7 +56,10 @@ final class ControlQuestion {
     }
   }
 
-  /** Whoever waits for it goes on; closed already, it stays so. */
+  /**
+   * Closes the channel, which unblocks a thread that is waiting for the response. Has no effect on
+   * a closed channel.
+   */
   private static void close(SocketChannel channel) {
     try {
       channel.close();

@@ -8,7 +8,7 @@ import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** What this host is called, and by which of its addresses it reaches another. */
+/** Looks up this host's name and the local address that routes to another host. */
 final class HostNetwork {
   private static final Path NAME = Path.of("/proc/sys/kernel/hostname");
   private static final int ANY_PORT = 9;
@@ -16,9 +16,10 @@ final class HostNetwork {
   private HostNetwork() {}
 
   /**
-   * The address of this host that packets to another carry. Nothing is sent.
+   * Returns the source address that this host would use to reach the given address. No packet is
+   * sent.
    *
-   * @throws IOException if there is no way to it, now
+   * @throws IOException if there is currently no route
    */
   static InetAddress towards(InetAddress other) throws IOException {
     try (DatagramSocket probe = new DatagramSocket()) {
@@ -33,12 +34,15 @@ final class HostNetwork {
     }
   }
 
-  /** Whether an address is one of this host's, now. */
+  /**
+   * Returns whether the address is a loopback address or is currently assigned to a local
+   * interface.
+   */
   static boolean isHere(InetAddress address) throws IOException {
     return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
   }
 
-  /** A name for this node: the host's, without its domain, as far as a member may be called so. */
+  /** Returns the host name without its domain, converted into a valid member name. */
   static String name() {
     String name;
     try {

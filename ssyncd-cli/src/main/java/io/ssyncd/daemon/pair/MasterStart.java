@@ -7,8 +7,8 @@ import java.util.HexFormat;
 import java.util.TreeMap;
 
 /**
- * {@code ssyncd -M}: a cluster of one. Over data of a pair it goes on from them, under another name
- * of the cluster, by which whoever else was a member is refused from now on.
+ * Implements {@code ssyncd -M}, which starts a single-member cluster. Existing pair data is kept,
+ * but the cluster gets a new name so that former members are rejected.
  */
 final class MasterStart {
   private static final int ID_BYTES = 6;

@@ -24,16 +24,16 @@ import java.util.TreeMap;
 import java.util.function.Function;
 
 /**
- * What a node of a pair was told when it was started before, in the file {@code pair} of its data
- * directory: a promotion script says {@code ssyncd -d -M -p 9999} and no more.
+ * The pair mode options of earlier starts, saved in the file {@code pair} in the data directory.
+ * They are needed because a failover script passes only {@code ssyncd -d -M -p 9999}.
  *
- * @param master where the master was, {@code host:port}
- * @param bind this node's own address, if it was said
- * @param keyFile the key that is shared
- * @param insecure whether it was said that there is none
- * @param poundConfig where farms' pound.cfg are
- * @param poundSockets where Pound makes its sockets
- * @param members those that the master named when this node was taken in
+ * @param master the master's last address, as {@code host:port}
+ * @param bind this member's address, if one was given
+ * @param keyFile the file with the shared key
+ * @param insecure whether the operator chose to run without a key
+ * @param poundConfig the path pattern of each farm's pound.cfg
+ * @param poundSockets the directory of Pound's sockets
+ * @param members the members that the master reported when this member joined
  */
 record PairMemory(
     Optional<String> master,
@@ -59,7 +59,7 @@ record PairMemory(
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
   }
 
-  /** The same, of a pair of these members. */
+  /** Returns a copy with the given members. */
   PairMemory with(SortedMap<String, MemberAddress> now) {
     return new PairMemory(master, bind, keyFile, insecure, poundConfig, poundSockets, now);
   }
@@ -68,12 +68,15 @@ record PairMemory(
     return directory.resolve("pair");
   }
 
-  /** Whether a data directory is a pair's. */
+  /**
+   * Returns whether the data directory has saved options, which marks the directory as used by pair
+   * mode.
+   */
   static boolean isIn(Path directory) {
     return Files.exists(file(directory));
   }
 
-  /** Reads what is kept; {@link #NONE} if nothing is. */
+  /** Reads the saved options, or returns {@link #NONE} if the file does not exist. */
   static PairMemory read(Path directory) throws StartRefused {
     Path file = file(directory);
     try {
@@ -123,7 +126,7 @@ record PairMemory(
         members);
   }
 
-  /** Replaces what is kept. */
+  /** Atomically replaces the saved options in the data directory. */
   void write(Path directory) throws StartRefused {
     StringBuilder text =
         new StringBuilder("# Saved options of pair mode. ssyncd overwrites this file.\n");

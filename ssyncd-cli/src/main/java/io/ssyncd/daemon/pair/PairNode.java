@@ -26,14 +26,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * One node of a pair: its options and what it was told before, put together and checked.
+ * The validated configuration of one member in pair mode, merged from the command line and the
+ * saved options.
  *
- * @param options of this start
- * @param memory of all starts, this one included
- * @param identity whose data the directory holds; empty if it holds none
- * @param own where this node listens
- * @param master where the master is; empty on the master itself
- * @param key what both nodes share
+ * @param options the current command-line options
+ * @param memory the saved options, updated with the current ones
+ * @param identity the member and cluster that own the data directory; empty if there is no data
+ * @param own this member's listen address
+ * @param master the master's address; empty on the master
+ * @param key the key that both members share
  */
 record PairNode(
     PairOptions options,
@@ -43,7 +44,7 @@ record PairNode(
     Optional<MemberAddress> master,
     Optional<SharedKey> key) {
 
-  /** All that is known before anybody else is asked. */
+  /** Builds the configuration from local information, without contacting the other member. */
   static PairNode of(PairOptions options) throws StartRefused {
     PairMemory kept = PairMemory.read(options.dataDir());
     Optional<Identity> identity = identity(options.dataDir());
@@ -100,7 +101,7 @@ record PairNode(
         kept.members());
   }
 
-  /** This node as the log of its directory knows it. */
+  /** Returns this member's address according to the membership stored with the Raft log. */
   private static Optional<MemberAddress> known(Path directory, Optional<Identity> identity)
       throws StartRefused {
     try {
@@ -258,7 +259,8 @@ record PairNode(
               .append('\n');
         });
     text.append("ssyncd.cluster.tls.enabled = false\n");
-    // As ever: recent entries are collected once somebody says start recent.
+    // As in the legacy C++ ssyncd, xt_recent entries are replicated only after the command "start
+    // recent".
     text.append("ssyncd.recent.enabled = false\n");
     memory.poundConfig().ifPresent(pattern -> line(text, "http.config-pattern", pattern));
     memory.poundSockets().ifPresent(dir -> line(text, "http.socket-dir", dir.toString()));
@@ -270,7 +272,7 @@ record PairNode(
     text.append('\n');
   }
 
-  /** What is said at each start. */
+  /** Returns the security warnings that are logged at every start in pair mode. */
   private List<Warning> warnings() throws StartRefused {
     List<Warning> all = new ArrayList<>();
     boolean loopback = isLoopback(own);

@@ -12,14 +12,17 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/** The old daemon's options, and what a pair needs beside them. */
+/** The command-line options of pair mode: the flags of the legacy C++ ssyncd and some additions. */
 public final class PairOptions {
-  /** Where a key is looked for that no option names: scripts of the old pair name none. */
+  /**
+   * The key file that is used if no option names one. Scripts written for the legacy C++ ssyncd
+   * pass no key option.
+   */
   static final Path USUAL_KEY = Path.of("/etc/ssyncd/pair.key");
 
   static final Path USUAL_DATA = Path.of("/var/lib/ssyncd");
 
-  /** The old daemon's port. */
+  /** The default port of the legacy C++ ssyncd. */
   static final int USUAL_PORT = 7777;
 
   @Spec(Target.MIXEE)
@@ -102,7 +105,10 @@ public final class PairOptions {
       description = "The directory of Pound's session sockets (default: /tmp).")
   private @Nullable Path poundSockets;
 
-  /** Whether a pair is wanted: if not, no option of this kind may be there. */
+  /**
+   * Validates the options and returns whether {@code -M} or {@code -B} was given. Without either
+   * flag, other pair mode options are a usage error.
+   */
   public boolean wanted() {
     if (master && backup) {
       throw wrong("-M cannot be combined with -B");
@@ -150,13 +156,13 @@ public final class PairOptions {
     }
   }
 
-  /** An error of usage. */
+  /** Returns an exception that picocli reports as a usage error. */
   public ParameterException wrong(String what) {
     return new ParameterException(
         Objects.requireNonNull(spec, "set by picocli").commandLine(), what);
   }
 
-  /** Whether this is to be the master. */
+  /** Returns whether {@code -M} was given. */
   public boolean isMaster() {
     return master;
   }
@@ -185,7 +191,7 @@ public final class PairOptions {
     return dataDir;
   }
 
-  /** The control socket. */
+  /** Returns the path of the control socket. */
   public Path socket() {
     return socket;
   }

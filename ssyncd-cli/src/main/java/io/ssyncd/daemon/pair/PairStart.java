@@ -17,11 +17,14 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** From a pair's options to settings; a backup may have to wait for its master on the way. */
+/**
+ * Converts the pair mode options into daemon settings. A backup may first have to wait for its
+ * master.
+ */
 public final class PairStart {
   private static final Duration PREDECESSOR = Duration.ofSeconds(10);
 
-  /** One that still answers after this does not end. */
+  /** A previous daemon that still responds after this time is assumed not to be shutting down. */
   private static final Duration ANSWERS = Duration.ofSeconds(2);
 
   private static final Duration POLL = Duration.ofMillis(50);
@@ -30,12 +33,12 @@ public final class PairStart {
   private PairStart() {}
 
   /**
-   * Finds out what this node is to be. Blocks, a backup without data for as long as its master does
-   * not take it in; the control socket is answered meanwhile.
+   * Determines this member's settings. A backup without data blocks until the master accepts its
+   * join request, and serves the control socket meanwhile.
    *
-   * @param onAnswering called when a backup that waits answers its control socket
-   * @return empty if somebody said quit on the way
-   * @throws StartRefused if an operator has to do something first
+   * @param onAnswering called once a waiting backup serves its control socket
+   * @return empty if a quit command arrived during the wait
+   * @throws StartRefused if the operator must fix something first
    */
   public static Optional<Settings> settings(PairOptions options, Runnable onAnswering)
       throws StartRefused, InterruptedException {
@@ -49,7 +52,10 @@ public final class PairStart {
     return known.isPresent() ? known : await(options, start, onAnswering);
   }
 
-  /** Scripts say quit, and start the next one at once: the one before may still be ending. */
+  /**
+   * Waits for the previous daemon to release the data directory. Scripts start a new daemon right
+   * after the quit command, while the previous daemon may still be shutting down.
+   */
   private static void awaitPredecessor(PairOptions options)
       throws StartRefused, InterruptedException {
     Path lock = options.dataDir().resolve("lock");
@@ -77,7 +83,8 @@ public final class PairStart {
       FileLock free = channel.tryLock();
       return free == null;
     } catch (IOException e) {
-      return false; // who opens the directory will say what is wrong with it
+      return false; // Ignore the error here, because opening the data directory will report it
+                    // later.
     }
   }
 

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.pair;
 import io.ssyncd.daemon.control.Exit;
 import io.ssyncd.log.io.DiskErrors;
 
-/** A pair's node does not start: an operator has to do something first, which the message says. */
+/** Thrown when a member cannot start in pair mode. The message tells the operator what to fix. */
 public final class StartRefused extends Exception {
   private static final long serialVersionUID = 1L;
 
@@ -14,13 +14,15 @@ public final class StartRefused extends Exception {
     this.exit = exit;
   }
 
-  /** A disk error overrides the exit code, because a later start can succeed. */
+  /**
+   * If the cause is a disk error, the exit code becomes {@link Exit#TRY_AGAIN}, because a later
+   * start can succeed.
+   */
   StartRefused(int exit, String message, Throwable cause) {
     super(message, cause);
     this.exit = DiskErrors.isCauseOf(cause) ? Exit.TRY_AGAIN : exit;
   }
 
-  /** What the daemon exits with. */
   public int exit() {
     return exit;
   }

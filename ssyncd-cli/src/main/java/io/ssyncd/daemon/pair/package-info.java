@@ -1,8 +1,8 @@
 /**
- * A pair without a configuration file: {@code ssyncd -M} and {@code ssyncd -B -a IP}, as the old
- * daemon was started. What the flags leave open is found out, and kept in the data directory: the
- * cluster's name, who the members are, which key they share. {@code
- * docs/internals/design/pair-mode.md} says why it is so.
+ * Implements pair mode: two members started without a configuration file, using the legacy flags
+ * {@code ssyncd -M} and {@code ssyncd -B -a IP}. The cluster name, members and key file are
+ * determined automatically and saved in the data directory. Start with {@link PairStart}; {@code
+ * docs/internals/design/pair-mode.md} explains the design.
  *
  * <p>Because a JVM cannot fork, {@code -d} starts a second process and waits for a response that
  * carries the pid of that process. Members are named after their hosts, with the suffix {@code -2}
@@ -16,7 +16,7 @@
  * attacker who connects receives no HMAC to use for guessing the key.
  *
  * <p>Until its peer has joined, the leader listens on all local addresses, because it cannot know
- * which one the peer will use.
+ * which address the peer will use.
  */
 @NullMarked
 package io.ssyncd.daemon.pair;

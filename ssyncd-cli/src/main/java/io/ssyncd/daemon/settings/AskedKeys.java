@@ -5,16 +5,22 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Which keys a {@link Section} and those below it were asked for, and how: for the reference. */
+/**
+ * Records the keys that are read from a {@link Section} and its subsections, with their types and
+ * defaults. The configuration reference is generated from these records.
+ */
 class AskedKeys {
-  /** For those who read a file and want nothing but what it says. */
+  /** A recorder that ignores keys, for callers that need only the parsed settings. */
   static final AskedKeys NOT_NOTED =
       new AskedKeys() {
         @Override
         void noted(String path, Asked asked) {}
       };
 
-  /** How a key was asked for; null parts where that is not known. */
+  /**
+   * A key's type, its default, and whether the key is required. An unknown type or default is an
+   * empty string.
+   */
   record Asked(String type, String fallback, boolean required) {
     static Asked optionalKey(String type, String fallback) {
       return new Asked(type, fallback, /* required= */ false);
@@ -30,25 +36,25 @@ class AskedKeys {
   private final Map<String, Asked> keys = new LinkedHashMap<>();
   private final List<String> sections = new ArrayList<>();
 
-  /** It was looked for. */
+  /** Records that a key was looked up, without overwriting a known type. */
   final void looked(String path) {
     if (!keys.containsKey(path)) {
       noted(path, ANYTHING);
     }
   }
 
-  /** It was read. */
+  /** Records an optional key with its type and default value. */
   final void read(String path, String type, String fallback) {
     noted(path, Asked.optionalKey(type, fallback));
   }
 
-  /** It has to be there. */
+  /** Records that a key is mandatory. */
   final void required(String path) {
     Asked before = keys.get(path);
     noted(path, Asked.requiredKey(before == null ? "" : before.type()));
   }
 
-  /** It has keys of its own. */
+  /** Records that the path is a section rather than a single value. */
   final void section(String path) {
     sections.add(path);
   }
@@ -57,7 +63,7 @@ class AskedKeys {
     keys.put(path, asked);
   }
 
-  /** All that are no sections. */
+  /** Returns all recorded keys except sections. */
   Map<String, Asked> keys() {
     Map<String, Asked> found = new LinkedHashMap<>(keys);
     sections.forEach(found::remove);

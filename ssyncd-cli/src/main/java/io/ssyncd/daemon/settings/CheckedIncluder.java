@@ -9,10 +9,10 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports a disk error in an included file. The library would treat the file as missing, and so
- * read an incomplete configuration.
+ * Reports a disk error in an included configuration file. Typesafe Config would treat the file as
+ * missing, and so load an incomplete configuration.
  *
- * @param library the library's own includer, which it supplies through {@link #withFallback}
+ * @param library the default includer, which Typesafe Config supplies through {@link #withFallback}
  */
 record CheckedIncluder(@Nullable ConfigIncluder library) implements ConfigIncluder {
   @Override

@@ -18,7 +18,10 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Reads {@code cluster}: who the members are, and how they talk and keep their log. */
+/**
+ * Reads the configuration section {@code cluster}: the members, their transport and the Raft log
+ * settings.
+ */
 final class ClusterSection {
   private static final long LEAST_MIN_FREE_BYTES = 1024 * 1024;
   private static final long MOST_MIN_FREE_BYTES = 1L << 40;
@@ -27,22 +30,23 @@ final class ClusterSection {
   private long minFree = AtomixTuning.DEFAULT_MIN_FREE_BYTES;
 
   /**
-   * @param warnings where to add what is allowed but should be known
+   * @param warnings receives warnings about valid but risky settings
    */
   ClusterSection(List<Warning> warnings) {
     this.warnings = warnings;
   }
 
-  /** Free space on the log's disk below which the node does not run, in bytes. */
+  /** Returns the free space, in bytes, that the Raft log's disk must have for the node to run. */
   long minFree() {
     return minFree;
   }
 
   /**
-   * Reads the section.
+   * Reads and validates the section.
    *
-   * @param node who this node is
-   * @return empty if this node is none of the members, which is a problem that was noted
+   * @param node this member's name
+   * @return empty if the name is not in the member list, in which case a configuration error has
+   *     been recorded
    */
   Optional<LogConfig> read(Section cluster, Section ssyncd, String node, Path dataDir) {
     String name = cluster.string("name", "ssyncd");

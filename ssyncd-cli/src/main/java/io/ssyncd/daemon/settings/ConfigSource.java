@@ -13,9 +13,9 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The text of a configuration file, as HOCON: that it can be read at all. */
+/** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigSource {
-  /** What a byte is read as that no UTF-8 has there. */
+  /** The character that the decoder substitutes for bytes that are not valid UTF-8. */
   private static final char UNKNOWN = '\ufffd';
 
   private static final String NOT_UTF_8 =
@@ -25,9 +25,9 @@ public final class ConfigSource {
   private ConfigSource() {}
 
   /**
-   * Reads a file, in UTF-8 or UTF-16, with line ends of any system.
+   * Parses a file in UTF-8 or UTF-16, with LF, CRLF or CR line endings.
    *
-   * @throws SettingsException if it cannot be read; says why
+   * @throws SettingsException if the file cannot be read or parsed
    */
   public static Config parse(Path file) throws SettingsException {
     try {
@@ -71,7 +71,7 @@ public final class ConfigSource {
     }
   }
 
-  /** With what it refers to; nothing is guessed of a text that is not UTF-8. */
+  /** Resolves HOCON substitutions, and rejects keys and values that were not valid UTF-8. */
   public static Config resolve(Config written, Path file) throws SettingsException {
     Config config;
     try {
@@ -97,7 +97,10 @@ public final class ConfigSource {
     return new SettingsException(where + ": " + plain(what), e);
   }
 
-  /** Corrects the parser's word for a brace, and drops the exception names that it quotes. */
+  /**
+   * Rewords the HOCON parser's misleading message about a missing brace, and removes Java exception
+   * names from the message.
+   */
   private static String plain(String message) {
     return message
         .replace(

@@ -9,11 +9,17 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** What the library does not read by itself: UTF-16, and lines that end in a carriage return. */
+/**
+ * Decodes configuration files that Typesafe Config cannot read directly: UTF-16 files and files
+ * with CR line endings.
+ */
 final class ConfigText {
   private ConfigText() {}
 
-  /** The text of such a file, with line ends of Unix; null of any other. */
+  /**
+   * Returns the text with LF line endings if the file uses UTF-16 or CR line endings. Returns null
+   * for any other file.
+   */
   static @Nullable String of(byte[] file) {
     Charset wide = wide(file);
     String text = new String(file, wide == null ? StandardCharsets.UTF_8 : wide);
@@ -21,7 +27,10 @@ final class ConfigText {
     return wide == null && !old ? null : text.replace("\r\n", "\n").replace('\r', '\n');
   }
 
-  /** By its byte-order mark; without one by a first character of ASCII. */
+  /**
+   * Detects UTF-16 from the byte-order mark, or else from a leading ASCII character. Returns null
+   * if the file is not UTF-16.
+   */
   private static @Nullable Charset wide(byte[] file) {
     if (file.length < 2) {
       return null;
@@ -33,7 +42,10 @@ final class ConfigText {
     return first == 0xfeff || first != 0 && first < 0x80 ? StandardCharsets.UTF_16BE : null;
   }
 
-  /** Finds what such a text includes where its file is, as the library does for a file. */
+  /**
+   * Resolves includes relative to the configuration file. Typesafe Config cannot do so when it
+   * parses a decoded string.
+   */
   record Siblings(Path file) implements ConfigIncluder {
     @Override
     public ConfigIncluder withFallback(ConfigIncluder fallback) {

@@ -8,7 +8,10 @@ import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
 
-/** Reads {@code control}: the socket that {@code ssyncdctl} talks to. */
+/**
+ * Reads the configuration section {@code control}, which sets up the socket that {@code ssyncdctl}
+ * connects to.
+ */
 final class ControlSection {
   private ControlSection() {}
 
@@ -30,7 +33,10 @@ final class ControlSection {
     Optional<String> group = group(control, "group");
     Optional<String> viewers = group(control, "viewers");
     Optional<String> secrets = group(control, "secrets");
-    control.has("legacy-socket"); // read with the other things of an old pair
+    control.has(
+        "legacy-socket"); // Only marks the key legacy-socket as known. Its value is read together
+                          // with the section
+    // "legacy".
     control.end();
     return new Settings.Control(socket, permissions, group, viewers, secrets);
   }

@@ -11,18 +11,22 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Where a dataset may lie. It is renamed and replaced as a whole, so nothing else lies in it, nor
- * among the copies; but sets may share the place of those.
+ * Validates the locations of datasets. A dataset is renamed and replaced as a whole, so no other
+ * configured location may overlap with the dataset or its replica location. Several datasets may
+ * share one replica location.
  */
 final class DataPlaces {
   private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");
 
-  /** Of the 255 that ZFS allows; the rest is for children and snapshots. */
+  /**
+   * ZFS allows 255 characters. The remainder is reserved for the names of child datasets and
+   * snapshots.
+   */
   private static final int MOST_ZFS_CHARS = 128;
 
   private final SetPlaces paths;
 
-  /** Datasets of ZFS that were named before, by their keys. */
+  /** The ZFS dataset names seen so far, by configuration key. */
   private final Map<String, String> datasets = new LinkedHashMap<>();
 
   private final Set<String> zfsCopies = new HashSet<>();
@@ -32,7 +36,7 @@ final class DataPlaces {
     this.paths = paths;
   }
 
-  /** Notes in its section what is wrong with the places of a set. */
+  /** Validates the dataset's locations, and records any errors in the section. */
   void check(Dataset set, Section section) {
     switch (set.fileSystem()) {
       case ZFS -> zfs(set, section);

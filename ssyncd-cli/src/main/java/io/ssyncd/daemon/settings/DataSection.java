@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads {@code data}: datasets that are live on the leader, with a copy on every other balancer.
- * Whether this host has such pools is not asked here: sessions go on without them.
+ * Reads the configuration section {@code data}, which defines the replicated datasets. This class
+ * does not check that the pools exist, because a missing pool must not stop session replication.
  */
 final class DataSection {
   private static final Retention KEEP = new Retention(0, 10, 24, 14);
@@ -28,8 +28,9 @@ final class DataSection {
   private DataSection() {}
 
   /**
-   * @param log null if this node is none of the members, which is a problem that was noted
-   * @param taken knows the daemon's own files, and the file sets
+   * @param log null if this node is not in the member list, which has already been recorded as an
+   *     error
+   * @param taken the paths already used by the daemon's own files and by file sets
    */
   static DataConfig read(Section data, @Nullable LogConfig log, SetPlaces taken) {
     int port = data.integer("port", 7778, 1, 65535);
@@ -105,7 +106,7 @@ final class DataSection {
     return bytes;
   }
 
-  /** 0 if it is no size. */
+  /** Parses a size such as {@code 50 MB} into bytes. Returns 0 if the text is invalid. */
   private static long bytes(String size) {
     try {
       return ConfigFactory.parseMap(Map.of("size", size)).getBytes("size");

@@ -17,8 +17,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads {@code files}: directories that members hold equally. The section is the same on all nodes,
- * so what it names has to be here only where this node holds the set.
+ * Reads the configuration section {@code files}, which defines the file sets. The section is the
+ * same on all members, so the programs that it names need to exist only on members that hold the
+ * file set.
  */
 final class FilesSection {
   private static final int MOST_PATTERNS = 100;
@@ -29,8 +30,9 @@ final class FilesSection {
   private final List<Warning> warnings;
 
   /**
-   * @param log null if this node is none of the members, which is a problem that was noted
-   * @param warnings where to add what is allowed but should be known
+   * @param log null if this node is not in the member list, which has already been recorded as an
+   *     error
+   * @param warnings receives warnings about valid but risky settings
    */
   FilesSection(@Nullable LogConfig log, SetPlaces places, List<Warning> warnings) {
     this.log = log;
@@ -138,8 +140,9 @@ final class FilesSection {
   }
 
   /**
-   * One that is not there, or that others can change, keeps nobody from starting: sessions are
-   * worth more. It is looked at again before each run.
+   * Reads a check or reload command. A program that is missing or writable by other users causes
+   * only a warning, so that session replication can still start. The program is checked again
+   * before each run.
    */
   private List<String> command(Section set, String key, boolean here, Map<String, Path> programs) {
     List<String> command = set.oneOrMore(key);
@@ -194,7 +197,10 @@ final class FilesSection {
     return only;
   }
 
-  /** Patterns that match nothing, or everything, are mistakes that nobody would notice. */
+  /**
+   * Reads the exclude patterns. Rejects patterns that would match nothing or everything, because
+   * such mistakes would go unnoticed.
+   */
   private static List<String> exclude(Section set, Path path) {
     List<String> exclude = set.strings("exclude", List.of());
     if (exclude.size() > MOST_PATTERNS) {

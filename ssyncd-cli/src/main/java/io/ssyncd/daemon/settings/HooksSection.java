@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Reads {@code hooks}: what is run when the node's state changes. */
+/**
+ * Reads the configuration section {@code hooks}, which names the programs to run when the node's
+ * state changes.
+ */
 final class HooksSection {
   private HooksSection() {}
 

@@ -12,18 +12,24 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
- * Resolves a member's host name on its own thread, so that a slow resolver delays a check by {@link
- * #TIMEOUT} only. Thread-safe.
+ * Resolves a member's host name on a separate thread, so that a slow resolver delays configuration
+ * checks by at most {@link #TIMEOUT}. Thread-safe.
  */
 public final class HostLookup {
-  /** Counts from the start of the lookup, however many callers wait for it. */
+  /**
+   * The timeout is measured from the start of the lookup, and is shared by all callers that wait
+   * for that lookup.
+   */
   public static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** IPv4 and IPv6 addresses, which the JVM parses without the resolver. */
+  /** Matches literal IPv4 and IPv6 addresses, which the JVM parses without a DNS query. */
   private static final Pattern LITERAL =
       Pattern.compile("((25[0-5]|2[0-4]\\d|1?\\d?\\d)(\\.|$)){4}(?<!\\.)|.*:.*");
 
-  /** Unfinished lookups, at most one for each configured member. The JVM caches finished ones. */
+  /**
+   * The lookups in progress, by host name; at most one for each configured member. The JVM caches
+   * finished lookups.
+   */
   private static final Map<String, HostLookup> RUNNING = new ConcurrentHashMap<>();
 
   private final CompletableFuture<Optional<InetAddress>> answer = new CompletableFuture<>();
@@ -80,12 +86,12 @@ public final class HostLookup {
     }
   }
 
-  /** Waits for the answer or the timeout. */
+  /** Blocks until the lookup completes or times out. */
   public Result await() {
     return result.join();
   }
 
-  /** Waits for the answer, however long the resolver takes. */
+  /** Blocks until the lookup completes, however long the resolver takes. */
   Result awaitAnswer() {
     return Result.finished(answer.join());
   }

@@ -5,20 +5,21 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An address to listen at or to talk to.
+ * A host and port to listen on or connect to.
  *
- * @param host a name, an IPv4 address, or an IPv6 address without its brackets
+ * @param host a name, an IPv4 address, or an IPv6 address without brackets
  * @param port 0 to 65535
  */
 public record HostPort(String host, int port) {
-  /** How an address is written, for messages. */
+  /** The error message fragment that describes the expected address format. */
   public static final String EXPECTED = "must be HOST:PORT (with an IPv6 address in brackets)";
 
   private static final Pattern FORM =
       Pattern.compile("(?:\\[([0-9A-Fa-f:.%]+)]|([A-Za-z0-9._-]+)):([0-9]{1,5})");
 
   /**
-   * Reads {@code host:port}; empty if that is not what it is, or the port is below {@code least}.
+   * Parses {@code host:port}. Returns empty if the text is malformed, or the port is below {@code
+   * least} or above 65535.
    */
   public static Optional<HostPort> parse(String text, int least) {
     Matcher form = FORM.matcher(text);

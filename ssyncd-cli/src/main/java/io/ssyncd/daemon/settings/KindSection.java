@@ -14,13 +14,13 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What the sections of all kinds say.
+ * The settings that the sections of all record kinds have in common.
  *
- * @param feeds what is collected without an operator's {@code start}
- * @param most how many records the cluster holds
- * @param continuous whether sinks are kept current while another node leads
- * @param exceptions feeds that are otherwise, and whether they are
- * @param pause the shortest time between two writes for that
+ * @param feeds the farms or tables that are replicated without a {@code start} command
+ * @param most the maximum number of replicated records of this kind
+ * @param continuous whether standby sync is enabled by default
+ * @param exceptions per-farm overrides of whether standby sync is enabled
+ * @param pause the minimum interval between two standby sync writes
  */
 record KindSection(
     List<Feed> feeds, int most, boolean continuous, Map<Feed, Boolean> exceptions, Duration pause) {
@@ -31,7 +31,10 @@ record KindSection(
     return kind.isProxy() ? ofProxy(kind, section) : ofTables(kind, section);
   }
 
-  /** Warns about a section that lacks {@code enabled}. An explicit {@code false} is deliberate. */
+  /**
+   * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
+   * An explicit {@code false} is deliberate and causes no warning.
+   */
   static Optional<Warning> notEnabled(Kind kind, Section section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {
       return Optional.empty();

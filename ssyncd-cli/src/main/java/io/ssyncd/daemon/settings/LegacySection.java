@@ -11,15 +11,18 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Reads {@code legacy} and {@code control.legacy-socket}: what is done for an old pair. */
+/**
+ * Reads {@code legacy} and {@code control.legacy-socket}, the settings for compatibility with the
+ * C++ ssyncd.
+ */
 final class LegacySection {
   private LegacySection() {}
 
   /**
-   * Reads both.
+   * Reads and validates the legacy settings.
    *
-   * @param log where the members are; null if that is not known
-   * @param warnings where to add what is allowed but should be known
+   * @param log the cluster configuration, or null if that configuration is invalid
+   * @param warnings receives warnings about valid but risky settings
    */
   static Settings.Legacy read(
       Section legacy, Section control, @Nullable LogConfig log, List<Warning> warnings) {

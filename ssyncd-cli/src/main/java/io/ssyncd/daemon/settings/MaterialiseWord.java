@@ -4,14 +4,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
-/** When a sink is written without an operator's word. */
+/** Selects when replicated records are automatically written to the local Pound or kernel. */
 enum MaterialiseWord {
-  /** When this node is elected. */
+  /** Records are written only when this member becomes the leader. */
   ON_PROMOTION,
-  /** While another node leads as well. */
+  /** Records are also written continuously while this member is a follower. */
   CONTINUOUS;
 
-  /** The key {@code materialise} of a section. */
+  /** Reads the mode from the section's key {@code materialise}. The default is continuous. */
   static MaterialiseWord read(Section section) {
     String text = section.string("materialise", CONTINUOUS.word());
     for (MaterialiseWord word : values()) {

@@ -12,7 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads {@code promotion}: what a new leader writes, and who waits for it. */
+/**
+ * Reads the configuration section {@code promotion}: the record kinds that a new leader writes, and
+ * the coordination with keepalived.
+ */
 final class PromotionSection {
   private PromotionSection() {}
 

@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
-/** The kinds of records that the daemon keeps: a new one is a line here. */
+/**
+ * The registry of record kinds that the daemon replicates, with the configuration reader of each
+ * kind.
+ */
 public final class RecordKinds {
   private static final SortedMap<Kind, Reader> ALL =
       new ConcurrentSkipListMap<>(
@@ -26,18 +29,24 @@ public final class RecordKinds {
 
   private RecordKinds() {}
 
-  /** Reads what the section of a kind says beside what {@link KindSection} reads of all. */
+  /**
+   * Reads the settings that are specific to one record kind. {@link KindSection} reads the settings
+   * common to all kinds.
+   */
   public interface Reader {
     /**
-     * Reads it; a problem is noted there, not thrown.
+     * Reads the section. Errors must be recorded in the section, not thrown.
      *
-     * @param most how many of its records the cluster holds
-     * @param data the daemon's data directory, for a directory of its own in it
+     * @param most the maximum number of replicated records of this kind
+     * @param data the daemon's data directory, in which the record kind may create a subdirectory
      */
     EndpointFactory read(KindSettings section, int most, Path data);
   }
 
-  /** Adds one of a program that has the daemon in it; before that starts. */
+  /**
+   * Registers a record kind. A program that embeds the daemon must call this method before starting
+   * the daemon.
+   */
   public static void add(Kind kind, Reader reader) {
     ALL.put(kind, reader);
   }

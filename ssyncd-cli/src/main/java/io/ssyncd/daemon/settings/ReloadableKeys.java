@@ -17,20 +17,29 @@ public final class ReloadableKeys {
 
   private ReloadableKeys() {}
 
-  /** The keys that the node applies, including those of every record kind. */
+  /**
+   * Returns a regular expression for the reloadable keys that the node applies, including those of
+   * every record kind.
+   */
   public static String node() {
     return RecordKinds.all().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
   }
 
-  /** The keys of a file set that existed when the daemon started. */
+  /**
+   * Returns a regular expression for the reloadable keys of a file set that existed when the daemon
+   * started.
+   */
   public static String fileSet(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
         + "\\.(check|reload|collect|only|exclude|settle|keep)";
   }
 
-  /** Returns whether {@code reload} applies a key of the reference. */
+  /**
+   * Returns whether {@code reload} applies the key, given as spelled in the configuration
+   * reference.
+   */
   static boolean contains(String path) {
     return Stream.of(HOOKS, CONTROL, METRICS, node(), fileSet("NAME")).anyMatch(path::matches);
   }

@@ -28,27 +28,32 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One object of the configuration file, read key by key. It remembers which keys were asked for, so
- * that {@link #end()} can name the ones that nobody knows; what is wrong is collected, so that one
- * look shows all of it.
+ * One section of the configuration file, read key by key. The section tracks the keys that were
+ * read, so that {@link #end()} can report unknown keys. Errors are collected rather than thrown, so
+ * that one run shows all errors.
  */
 final class Section implements KindSettings {
   private final String path;
   private final @Nullable ConfigObject object;
 
-  /** The same before substitutions: what a {@code ${key}} becomes has the line of that key. */
+  /**
+   * The section before substitutions, used for line numbers in errors. After substitution, a value
+   * has the line number of the key that it refers to.
+   */
   private final @Nullable ConfigObject written;
 
   private final ConfigOrigin origin;
   private final List<String> problems;
   private final AskedKeys asked;
 
-  /** What holds of each key that was read, whether the file says so or not. */
+  /** The effective value of each key that was read, including defaults. */
   private final SortedMap<String, String> values;
 
   private final Set<String> known = new LinkedHashSet<>();
 
-  /** Those that were asked for; each once, for more than one may read it. */
+  /**
+   * Caches the subsections, so that several readers of one subsection share its set of known keys.
+   */
   private final Map<String, Section> sections = new LinkedHashMap<>();
 
   private Section(
@@ -69,12 +74,12 @@ final class Section implements KindSettings {
   }
 
   /**
-   * The whole file.
+   * Returns the section that represents the whole file.
    *
-   * @param object with substitutions done
-   * @param written without
-   * @param asked notes what is asked for
-   * @param values takes what holds of each key
+   * @param object the configuration after substitutions
+   * @param written the configuration before substitutions
+   * @param asked records the keys that are read
+   * @param values receives the effective value of each key
    */
   static Section root(
       ConfigObject object,
@@ -85,7 +90,7 @@ final class Section implements KindSettings {
     return new Section("", object, written, object.origin(), problems, asked, values);
   }
 
-  /** Whether the file has this section at all. */
+  /** Returns whether the configuration file contains this section. */
   @Override
   public boolean present() {
     return object != null;
@@ -96,7 +101,10 @@ final class Section implements KindSettings {
     return value(key) != null;
   }
 
-  /** The keys of the section, for those whose keys are names; in the order of the file. */
+  /**
+   * Returns the section's keys in file order. Used for sections whose keys are operator-chosen
+   * names, such as members.
+   */
   @Override
   public List<String> names() {
     List<String> names = new ArrayList<>();
@@ -141,7 +149,10 @@ final class Section implements KindSettings {
     return has(key) ? Optional.of(string(key, "")) : Optional.empty();
   }
 
-  /** A string that has to be there, and say something; {@code ""} and a problem if not. */
+  /**
+   * Returns a mandatory string. If the value is missing or empty, records an error and returns an
+   * empty string.
+   */
   @Override
   public String required(String key) {
     asked.required(pathOf(key));
@@ -152,7 +163,10 @@ final class Section implements KindSettings {
     return told(key, scalar(key, "", () -> atomic(key).getString("v")));
   }
 
-  /** What a key says that may not be empty, as of a variable that is not set. */
+  /**
+   * Returns the text, and records an error if the key is set to an empty string, as can happen with
+   * an unset variable.
+   */
   private String told(String key, String text) {
     if (text.isEmpty() && has(key)) {
       problem(originOf(key), key, "is empty");
@@ -173,7 +187,7 @@ final class Section implements KindSettings {
     return within(key, number, fallback, number >= least && number <= most, least + " and " + most);
   }
 
-  /** A size such as {@code 64 MiB}, in bytes. */
+  /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
   long bytes(String key, long fallback, long least, long most) {
     asked.read(
         pathOf(key),
@@ -227,7 +241,10 @@ final class Section implements KindSettings {
     return value(key) instanceof ConfigList list && list.isEmpty();
   }
 
-  /** A list of strings, or a string for a list of one; empty if the key is not there. */
+  /**
+   * Reads a list of strings, treating a single string as a list of one. Returns an empty list if
+   * the key is missing.
+   */
   List<String> oneOrMore(String key) {
     ConfigValue value = value(key);
     boolean one = value != null && value.valueType() != ConfigValueType.LIST;
@@ -255,19 +272,22 @@ final class Section implements KindSettings {
     return fallback;
   }
 
-  /** What a key is called from below {@code ssyncd} on. */
+  /** Returns the key's full path without the prefix {@code ssyncd}. */
   String name(String key) {
     return pathOf(key).replaceFirst("^ssyncd\\.", "");
   }
 
-  /** Says what is wrong with the value of a key. */
+  /** Records a configuration error for the key. */
   @Override
   public void wrong(String key, String what) {
     known.add(key);
     problem(originOf(key), key, what);
   }
 
-  /** To be called when all keys were read: names those that nobody asked for. */
+  /**
+   * Records an error for each key in this section that was never read. Call this method after
+   * reading all keys.
+   */
   void end() {
     if (object == null) {
       return;
@@ -280,7 +300,7 @@ final class Section implements KindSettings {
     }
   }
 
-  /** The same, of the sections in it first. */
+  /** Records an error for each unknown key, first in the subsections and then in this section. */
   void endAll() {
     sections.values().forEach(Section::endAll);
     end();
@@ -316,7 +336,8 @@ final class Section implements KindSettings {
     try {
       return read.get();
     } catch (ConfigException e) {
-      // Its message is "FILE: LINE: v ...", and the file and line are ours to say.
+      // The exception message has the form "FILE: LINE: v ...". Strip that prefix, because this
+      // class adds its own location.
       String message = String.valueOf(e.getMessage());
       int at = message.indexOf(": v ");
       String what = at >= 0 ? message.substring(at + 4) : message.replaceFirst("^.*?: \\d+: ", "");
@@ -345,7 +366,8 @@ final class Section implements KindSettings {
     try {
       return written == null ? null : written.get(key);
     } catch (ConfigException.NotResolved e) {
-      // A section that is itself a substitution: its lines are those of where it was written.
+      // The section is itself a substitution, so use the line numbers of the section that it refers
+      // to.
       return null;
     }
   }
@@ -357,7 +379,7 @@ final class Section implements KindSettings {
 
   private void problem(ConfigOrigin where, String key, String what) {
     String problem = place(where) + ": " + pathOf(key) + " " + what;
-    // A key may be read twice.
+    // Avoid duplicate errors, because a key may be read twice.
     if (!problems.contains(problem)) {
       problems.add(problem);
     }

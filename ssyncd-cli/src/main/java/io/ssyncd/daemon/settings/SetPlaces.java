@@ -11,11 +11,12 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Where a set may lie. Its files come from other members, so it holds nothing that decides what
- * this daemon does or runs; and no two sets have the same file. Links are followed.
+ * Validates the paths of file sets and datasets. Other members can write to these paths, so a path
+ * must not contain the daemon's own configuration or programs. Two paths must not overlap. Symbolic
+ * links are followed.
  */
 final class SetPlaces {
-  /** With all that is directly below them at once. */
+  /** Directories that must not be replicated as a whole. Their subdirectories are allowed. */
   private static final Set<Path> SYSTEM =
       paths(
           "/",
@@ -40,14 +41,14 @@ final class SetPlaces {
 
   private final Path data;
 
-  /** What this daemon believes or runs, by what the configuration calls it. */
+  /** The files that the daemon trusts or executes, by the name used in error messages. */
   private final Map<String, Path> own = new TreeMap<>();
 
-  /** Those that were named before. */
+  /** The replicated paths accepted so far, by the name used in error messages. */
   private final Map<String, Path> sets = new LinkedHashMap<>();
 
   /**
-   * @param data where the log is
+   * @param data the daemon's data directory, which holds the Raft log
    */
   SetPlaces(Path data) {
     this.data = data;
@@ -60,16 +61,19 @@ final class SetPlaces {
   }
 
   /**
-   * No set may hold this file.
+   * Forbids every replicated directory from containing the file.
    *
-   * @param name what it is, in words that go on after "must not contain"
+   * @param name describes the file in error messages, after the words "must not contain"
    */
   SetPlaces without(String name, Path file) {
     own.put(name, file.toAbsolutePath());
     return this;
   }
 
-  /** Those of the members' connections. */
+  /**
+   * Forbids every replicated directory from containing the cluster's TLS certificate, key or CA
+   * file.
+   */
   SetPlaces without(LogConfig log) {
     log.tls().ifPresent(tls -> without("cluster.tls.certificate", tls.certificate()));
     log.tls().ifPresent(tls -> without("cluster.tls.key", tls.key()));
@@ -78,9 +82,10 @@ final class SetPlaces {
   }
 
   /**
-   * Why a file set may not lie there; empty if it may.
+   * Validates and reserves a file set's path. Returns an error message, or empty if the path is
+   * valid.
    *
-   * @param programs its check and reload
+   * @param programs the file set's check and reload programs
    */
   Optional<String> objection(String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
@@ -91,9 +96,10 @@ final class SetPlaces {
   }
 
   /**
-   * The same of any directory whose contents come from other members.
+   * Validates and reserves the path of a replicated directory. Returns an error message, or empty
+   * if the path is valid.
    *
-   * @param name what it is, in words that go on after "overlaps with"
+   * @param name describes the directory in error messages, after the words "overlaps with"
    */
   Optional<String> take(String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
@@ -142,14 +148,14 @@ final class SetPlaces {
     return file.startsWith(directory) || real(file).startsWith(real(directory));
   }
 
-  /** With links followed, as far as it is there. */
+  /** Resolves symbolic links in the longest existing prefix of the path. */
   private static Path real(Path path) {
     Path absolute = path.toAbsolutePath().normalize();
     for (Path at = absolute; at != null; at = at.getParent()) {
       try {
         return at.toRealPath().resolve(at.relativize(absolute)).normalize();
       } catch (IOException e) {
-        continue; // it is not there: what is above it may be
+        continue; // This prefix does not exist, so try its parent.
       }
     }
     return absolute;

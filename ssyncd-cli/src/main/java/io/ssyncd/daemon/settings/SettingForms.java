@@ -6,8 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Types and defaults that {@link AskedKeys} cannot observe: those of keys that are parsed from a
- * string, are read only when present, or have a default that depends on other keys.
+ * Supplies the configuration reference with the types and defaults that {@link AskedKeys} cannot
+ * record. These belong to keys that are parsed from a string, are read only when present, or have a
+ * default that depends on other keys.
  */
 final class SettingForms {
   private static final String COMMAND = "program path, or list of path and arguments";

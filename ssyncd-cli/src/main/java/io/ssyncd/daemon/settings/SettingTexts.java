@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What each key of the configuration file is for, in the order of the manual page. A key that the
- * daemon asks for and that is missing here fails a test, and so does one here that nobody asks for.
+ * The help text of each configuration key, in the order of the manual page. A test fails if the
+ * daemon reads a key that is missing here, or if a key listed here is never read.
  */
 final class SettingTexts {
   private static final Map<String, String> TEXTS = new LinkedHashMap<>();

@@ -19,20 +19,21 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * All that the configuration file says, checked.
+ * The validated contents of the configuration file.
  *
- * @param node for the node itself
- * @param minFreeBytes free space on the log's disk below which the node does not run
- * @param control the socket that {@code ssyncdctl} talks to
- * @param kinds what opens the feeds of each kind of records
- * @param hooks what is run when the node's state changes
- * @param metrics where Prometheus scrapes; empty for {@code off}
- * @param legacy what is done for an old pair
- * @param files directories that members hold equally; empty without a section {@code files}
- * @param data datasets that are live on the leader; empty without a section {@code data}
- * @param warnings what is allowed but should be known: said at every start and by {@code --check}
- * @param values what holds of each key, such as {@code hooks.timeout}, whether the file says so or
- *     not; a name that has keys of its own stands there too, with nothing
+ * @param node the settings of the replication node
+ * @param minFreeBytes the free space that the Raft log's disk must have for the node to run
+ * @param control the settings of the socket that {@code ssyncdctl} connects to
+ * @param kinds the endpoint factory of each record kind
+ * @param hooks the programs to run when the node's state changes
+ * @param metrics the listen address for Prometheus; empty for {@code off}
+ * @param legacy the settings for compatibility with the C++ ssyncd
+ * @param files the file sets; empty without a section {@code files}
+ * @param data the datasets; empty without a section {@code data}
+ * @param warnings warnings about valid but risky settings, shown at every start and by {@code
+ *     --check}
+ * @param values the effective value of each key, such as {@code hooks.timeout}, including defaults;
+ *     a named subsection maps to an empty string
  */
 public record Settings(
     NodeConfig node,
@@ -55,20 +56,20 @@ public record Settings(
     values = Collections.unmodifiableSortedMap(its);
   }
 
-  /** The same, of another node, and with other warnings. */
+  /** Returns a copy with the given node configuration and warnings. */
   public Settings with(NodeConfig other, List<Warning> instead) {
     return new Settings(
         other, minFreeBytes, control, kinds, hooks, metrics, legacy, files, data, instead, values);
   }
 
   /**
-   * The control socket.
+   * The settings of the control socket.
    *
-   * @param socket its path, in a directory of the daemon's own
-   * @param mode who may connect
-   * @param group the group that owns it; empty for the daemon's own
-   * @param viewers a group that may only look, by a socket of its own; empty for none
-   * @param secrets one that may see secrets as well
+   * @param socket the socket's path, in a directory that belongs to the daemon
+   * @param mode the socket's permissions
+   * @param group the group that owns the socket; empty for the daemon's group
+   * @param viewers the group with read-only access through a separate socket; empty for none
+   * @param secrets the group that may also see secret session keys; empty for none
    */
   public record Control(
       Path socket,
@@ -80,7 +81,7 @@ public record Settings(
       mode = Set.copyOf(mode);
     }
 
-    /** What is allowed but should be known. */
+    /** Returns a warning if the socket's mode lets every local user control the cluster. */
     public List<Warning> warnings() {
       return mode.contains(PosixFilePermission.OTHERS_WRITE)
           ? List.of(
@@ -91,21 +92,24 @@ public record Settings(
     }
   }
 
-  /** The one of that type: for what is done for an old pair, which had two kinds. */
+  /**
+   * Returns the endpoint factory of the given type. The legacy compatibility code uses this method
+   * to find the Pound and xt_recent settings.
+   */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();
   }
 
   /**
-   * What is done for an old pair beside this cluster.
+   * The settings for compatibility with the legacy C++ ssyncd.
    *
-   * @param socket where the old tool is answered; empty if it is not
-   * @param listen where old backups are served while this node leads; empty if they are not
-   * @param allow from where they may come
+   * @param socket the control socket for the legacy tool; empty if disabled
+   * @param listen the address on which the leader serves legacy backups; empty if disabled
+   * @param allow the address ranges from which legacy backups may connect
    */
   public record Legacy(
       Optional<Path> socket, Optional<InetSocketAddress> listen, List<AddressRange> allow) {
-    /** Nothing. */
+    /** Settings that disable all legacy compatibility features. */
     public static final Legacy NONE = new Legacy(Optional.empty(), Optional.empty(), List.of());
 
     public Legacy {

@@ -31,11 +31,12 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 
 /**
- * Reads the daemon's configuration: HOCON, one root {@code ssyncd}, unknown keys are errors. Every
- * key but {@code node}, {@code cluster.members} and {@code cluster.tls} has a default.
+ * Reads the daemon's HOCON configuration file, whose root section is {@code ssyncd}. Unknown keys
+ * are errors. Every key except {@code node}, {@code cluster.members} and {@code cluster.tls} has a
+ * default.
  */
 public final class SettingsFile {
-  /** The largest configuration file, in bytes. */
+  /** Maximum size of the configuration file, in bytes. */
   public static final int MAX_BYTES = 1024 * 1024;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
@@ -44,33 +45,33 @@ public final class SettingsFile {
   private final List<Warning> warnings = new ArrayList<>();
   private final SortedMap<String, String> values = new TreeMap<>();
 
-  /** Where it is read from; no set may hold it. */
+  /** Path of the configuration file. No replicated directory may contain this file. */
   private final Path file;
 
   private SettingsFile(Path file) {
     this.file = file;
   }
 
-  /** Whether a cluster or a member may be called so. */
+  /** Returns whether the text is a valid cluster name or member name. */
   public static boolean isName(String text) {
     return NAME.matcher(text).matches();
   }
 
   /**
-   * Reads a file.
+   * Reads and validates a configuration file.
    *
-   * @throws SettingsException if it cannot be read or says something that cannot be; names every
-   *     problem with file, line and key
+   * @throws SettingsException if the file is unreadable or invalid; lists every problem with its
+   *     file, line and key
    */
   public static Settings read(Path file) throws SettingsException {
     return read(ConfigSource.parse(file), file);
   }
 
   /**
-   * Reads what somebody put together instead of a file.
+   * Parses and validates a configuration given as a string.
    *
-   * @param origin what to call it where a problem is named
-   * @throws SettingsException as {@link #read(Path)}
+   * @param origin the name that error messages show in place of a file name
+   * @throws SettingsException if the configuration is invalid
    */
   public static Settings parse(String text, String origin) throws SettingsException {
     return read(ConfigSource.parse(text, origin), Path.of(origin));
@@ -103,7 +104,10 @@ public final class SettingsFile {
     return settings;
   }
 
-  /** Reads a file for what it is asked for alone; what is wrong with it is of no interest. */
+  /**
+   * Runs the parser only to record which keys it requests, for generating the configuration
+   * reference. Validation errors are ignored.
+   */
   static void look(ConfigObject file, AskedKeys asked) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
@@ -169,7 +173,7 @@ public final class SettingsFile {
     ssyncd.end();
     LogConfig logConfig = log.orElse(null);
     if (logConfig == null) {
-      // A problem was noted: what is returned here is never used.
+      // An error has already been recorded, so this placeholder only lets validation continue.
       SortedMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(node, new LogConfig.MemberAddress("127.0.0.1", 1));
       logConfig =
@@ -204,7 +208,10 @@ public final class SettingsFile {
         values);
   }
 
-  /** Where sets may lie: nowhere around what this daemon believes or runs. */
+  /**
+   * Returns the rules for the location of file sets and datasets. They must not contain the
+   * daemon's configuration, keys, data directory or any program that the daemon runs.
+   */
   private SetPlaces places(
       Section ssyncd,
       Path dataDir,

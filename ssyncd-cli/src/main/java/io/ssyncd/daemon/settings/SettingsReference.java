@@ -14,13 +14,15 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * All keys of the configuration file. Type, range and default are noted while the file is read, by
- * reading one that has each section; what a key is for stands in {@link SettingTexts}.
+ * Lists all configuration keys for the generated documentation. The type, range and default of each
+ * key are recorded by parsing a sample that contains every section. The descriptions come from
+ * {@link SettingTexts}.
  */
 public final class SettingsReference {
   /**
-   * Each section once; names of the operator's in capitals. Nothing is there that it names. Those
-   * of kinds are in files of theirs.
+   * A sample configuration that contains each section once. Capitals stand for names that the
+   * operator chooses, and the paths need not exist. The sections of the record kinds are in
+   * separate resource files.
    */
   private static final String EVERY_SECTION =
       """
@@ -35,7 +37,7 @@ public final class SettingsReference {
 
   private SettingsReference() {}
 
-  /** The keys, in the order of {@link SettingTexts}. */
+  /** Returns all configuration keys, in the order of {@link SettingTexts}. */
   public static List<Setting> all() {
     Map<String, AskedKeys.Asked> asked = asked();
     asked.putAll(SettingForms.all());
@@ -52,7 +54,10 @@ public final class SettingsReference {
     return all;
   }
 
-  /** What the daemon asks a file for, by path below {@code ssyncd}. */
+  /**
+   * Returns the keys that the configuration parser reads, indexed by their path below {@code
+   * ssyncd}.
+   */
   static Map<String, AskedKeys.Asked> asked() {
     AskedKeys keys = new AskedKeys();
     Config file = ConfigFactory.parseString(EVERY_SECTION);
@@ -67,8 +72,8 @@ public final class SettingsReference {
   }
 
   /**
-   * Every key of a kind's section, each once, behind a comment that says what it is for: from the
-   * file {@code /ssyncd/KIND.conf} that is packed with its sink.
+   * Loads the resource {@code /ssyncd/KIND.conf} of a record kind. The resource lists each key of
+   * that kind's section once, with a comment that describes the key.
    */
   private static ConfigObject every(Kind kind) {
     return ConfigFactory.parseResources(
@@ -78,7 +83,10 @@ public final class SettingsReference {
         .root();
   }
 
-  /** What the keys of a kind's section are for, in the order of that file. */
+  /**
+   * Returns the description of each configuration key of a record kind, in the order of the kind's
+   * resource file.
+   */
   static Map<String, String> texts(Kind kind) {
     Map<String, String> texts = new LinkedHashMap<>();
     texts(kind.word(), every(kind), texts);
@@ -103,7 +111,7 @@ public final class SettingsReference {
             });
   }
 
-  /** A duration as one would write it. */
+  /** Formats a duration in configuration file syntax, such as {@code 5 min}. */
   static String text(java.time.Duration time) {
     long ms = time.toMillis();
     if (ms % 3_600_000 == 0 && ms > 0) {
@@ -114,12 +122,12 @@ public final class SettingsReference {
     return ms % 1000 == 0 ? ms / 1000 + " s" : ms + " ms";
   }
 
-  /** A size as one would write it. */
+  /** Formats a size in configuration file syntax, such as {@code 16 MiB}. */
   static String text(long bytes) {
     return bytes % (1024 * 1024) == 0 ? bytes / (1024 * 1024) + " MiB" : bytes + " bytes";
   }
 
-  /** The words of a type. */
+  /** Lists the allowed values of an enum setting, in the form "one of a, b". */
   static String words(Enum<?>[] constants) {
     List<String> words = new ArrayList<>();
     for (Enum<?> constant : constants) {

@@ -19,9 +19,9 @@ import java.util.SortedMap;
 import java.util.function.Function;
 
 /**
- * What {@code cluster.tls} and {@code cluster.key-file} have to say. Between hosts plain text has
- * to be asked for by name: whoever reads the wire reads session keys, and whoever writes to it
- * rewrites sessions.
+ * Reads and validates {@code cluster.tls} and {@code cluster.key-file}. Plain text between hosts
+ * must be enabled explicitly, because an attacker on the network could read session keys and modify
+ * sessions.
  */
 final class TransportRules {
   private static final String ANYBODY_SPEAKS =
@@ -34,7 +34,10 @@ final class TransportRules {
     this.warnings = warnings;
   }
 
-  /** Reads the key that members in plain text share, where a file is named. */
+  /**
+   * Reads the shared key that authenticates members when TLS is off. Returns empty if no key file
+   * is configured or the file is unusable.
+   */
   static Optional<SharedKey> key(Section cluster) {
     Path file = cluster.path("key-file", "");
     if (!cluster.has("key-file")) {
@@ -50,10 +53,11 @@ final class TransportRules {
   }
 
   /**
-   * Reads the section, and the files that it names.
+   * Reads {@code cluster.tls} and validates the certificate and key files that it names.
    *
-   * @param self whose certificate it has to be; empty if that is not known, for another error
-   * @return empty for plain text
+   * @param self the member that the certificate must identify; empty if another configuration error
+   *     left it unknown
+   * @return the TLS files, or empty for plain text
    */
   Optional<TlsFiles> check(
       Section cluster,
@@ -117,7 +121,8 @@ final class TransportRules {
 
   private void plainText(
       Section cluster, boolean stated, SortedMap<String, LogConfig.MemberAddress> members) {
-    // Without cluster.tls, the answer decides whether the file is valid, so it must not time out.
+    // Without cluster.tls, the configuration is valid only if all members resolve to loopback
+    // addresses, so the DNS lookups must not time out.
     boolean loopback = allOnLoopback(members, stated ? HostLookup::await : HostLookup::awaitAnswer);
     if (!stated && !loopback) {
       cluster.wrong(
@@ -139,12 +144,14 @@ final class TransportRules {
         WarningCatalogue.PLAIN_TEXT.with(cluster.has("key-file") ? text : text + ANYBODY_SPEAKS));
   }
 
-  /** Whether members talk in plain text, and not all of them on this host. */
+  /**
+   * Returns whether members communicate in plain text and at least one has a non-loopback address.
+   */
   static boolean isReadable(LogConfig log) {
     return log.tls().isEmpty() && !allOnLoopback(log.members(), HostLookup::await);
   }
 
-  /** A disk error is no mistake in the configuration, so it is not listed among those. */
+  /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
   private static void abortOnDiskError(Exception e) {
     if (DiskErrors.isCauseOf(e)) {
       throw new UncheckedIOException(e.getMessage(), new IOException(e));

@@ -1,4 +1,7 @@
-/** What the daemon is told by its configuration file, and how errors in it are reported. */
+/**
+ * Reads and validates the daemon's configuration file, and reports errors with file name and line.
+ * Start with {@link SettingsFile}.
+ */
 @NullMarked
 package io.ssyncd.daemon.settings;
 

@@ -8,14 +8,15 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * What systemd hears of a node. It is ready when it hears a leader; where there is none it is ready
- * too, for who waits for it may be what clients come by, such as keepalived.
+ * Supplies the member's status for systemd. The daemon is ready once it has contact with a leader.
+ * It also becomes ready after a timeout without a leader, because dependent units such as
+ * keepalived may be needed to serve clients.
  */
 public final class NodeReport implements Supplier<Systemd.Report> {
-  /** By then a member that was started has heard of a leader, if there is one. */
+  /** Time after startup at which the daemon reports readiness even if it has found no leader. */
   private static final Duration TO_HEAR = Duration.ofSeconds(5);
 
-  /** A thread that takes longer over something that takes milliseconds hangs. */
+  /** A thread that makes no progress for longer than this is considered hung. */
   private static final Duration MOST_STALLED = Duration.ofSeconds(20);
 
   private final Supplier<NodeStatus> status;
@@ -23,8 +24,8 @@ public final class NodeReport implements Supplier<Systemd.Report> {
   private final Supplier<Duration> running;
 
   /**
-   * @param stalled for how long one of the node's threads has made no progress
-   * @param running for how long the node has run
+   * @param stalled supplies how long one of the member's threads has made no progress
+   * @param running supplies the time since the member started
    */
   NodeReport(Supplier<NodeStatus> status, Supplier<Duration> stalled, Supplier<Duration> running) {
     this.status = status;
@@ -32,7 +33,7 @@ public final class NodeReport implements Supplier<Systemd.Report> {
     this.running = running;
   }
 
-  /** Of a node that was started a moment ago. */
+  /** Creates a supplier for a member that has just started. Uptime is measured from this call. */
   public static NodeReport of(SyncNode node) {
     long startedNanos = System.nanoTime();
     return new NodeReport(

@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells systemd how the daemon is, if that has started it as a service that is heard: that it is
- * ready, in a line what it does, that it is alive, and that it ends. Looks by itself, on a thread
- * of its own: a daemon that cannot even say how it is says nothing, and is restarted.
+ * Notifies systemd of readiness, status text, watchdog keep-alives and shutdown, if the daemon runs
+ * as a {@code Type=notify} service. A dedicated thread polls the status. If that poll hangs, the
+ * keep-alives stop and systemd restarts the daemon.
  */
 public final class Systemd implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Systemd.class);
@@ -28,21 +28,27 @@ public final class Systemd implements AutoCloseable {
   private static final Duration UNTIL_READY = Duration.ofMillis(250);
   private static final Duration ONCE_READY = Duration.ofSeconds(5);
 
-  /** Each word of a start is good for so long, whatever {@code TimeoutStartSec} says. */
+  /**
+   * Each notification during startup extends systemd's start timeout by this much, regardless of
+   * {@code TimeoutStartSec}.
+   */
   private static final Duration EXTENSION = Duration.ofSeconds(30);
 
-  /** By then a log of any size is read; a start that takes longer hangs. */
+  /**
+   * Startup time after which the daemon is considered hung and stops extending systemd's start
+   * timeout. It is long enough to read a Raft log of any size.
+   */
   private static final Duration MOST_START = Duration.ofMinutes(15);
 
-  /** For the last word. */
+  /** How long closing waits for the final notification to be sent. */
   private static final Duration LAST = Duration.ofSeconds(2);
 
   /**
-   * How the daemon is.
+   * The daemon's status as reported to systemd.
    *
-   * @param ready whether what waits for it may go on
-   * @param alive whether its threads make progress
-   * @param text what it does, in a line
+   * @param ready whether dependent units may start
+   * @param alive whether the daemon's threads are making progress
+   * @param text a one-line status text
    */
   public record Report(boolean ready, boolean alive, String text) {
     /** Reports a daemon that makes progress but is not ready yet. */
@@ -68,7 +74,7 @@ public final class Systemd implements AutoCloseable {
   private final long begunNanos = System.nanoTime();
   private volatile Supplier<Report> report = () -> Report.starting("starting");
 
-  // Of the thread.
+  // The following fields are accessed only by the notifier thread.
   private boolean ready;
   private boolean stopping;
   private String told = "";
@@ -84,9 +90,10 @@ public final class Systemd implements AutoCloseable {
   }
 
   /**
-   * Begins to tell, if somebody wants to hear it.
+   * Starts sending notifications if {@code NOTIFY_SOCKET} is set. Otherwise the returned instance
+   * does nothing.
    *
-   * @param environment of this process
+   * @param environment the environment variables of this process
    */
   public static Systemd begin(Map<String, String> environment) {
     String address = environment.get("NOTIFY_SOCKET");
@@ -108,7 +115,7 @@ public final class Systemd implements AutoCloseable {
     return begun;
   }
 
-  /** How often it wants to hear that this process is alive; null if it does not. */
+  /** Returns systemd's watchdog timeout for this process, or null if the watchdog is disabled. */
   private static @Nullable Duration watchdog(Map<String, String> environment) {
     String micros = environment.getOrDefault("WATCHDOG_USEC", "");
     String self = Long.toString(ProcessHandle.current().pid());
@@ -118,12 +125,12 @@ public final class Systemd implements AutoCloseable {
         : null;
   }
 
-  /** How the daemon is from now on; asked again and again, by another thread. */
+  /** Sets the source of the daemon's status, which the notifier thread polls periodically. */
   public void tell(Supplier<Report> how) {
     report = how;
   }
 
-  /** The daemon ends, and is not looked after any more. */
+  /** Notifies systemd that the daemon is shutting down, and stops polling the status. */
   public void stopping() {
     if (socket != null) {
       thread.execute(
@@ -171,7 +178,7 @@ public final class Systemd implements AutoCloseable {
     }
   }
 
-  /** Whether it was taken; what was not is said again with the next word. */
+  /** Returns whether the notification was sent. After a failure, the next status poll retries. */
   private boolean send(List<String> assignments) {
     NotifySocket to = socket;
     if (to == null) {

@@ -1,4 +1,7 @@
-/** What systemd is told of the daemon that it has started. */
+/**
+ * Reports the daemon's readiness, status and watchdog keep-alives to systemd ({@code sd_notify}).
+ * Start with {@link Systemd}.
+ */
 @NullMarked
 package io.ssyncd.daemon.systemd;
 

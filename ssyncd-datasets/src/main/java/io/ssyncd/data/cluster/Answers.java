@@ -12,9 +12,9 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 
-/** Answers the questions of a {@link RemoteSet}. Thread-safe. */
+/** Handles the requests that other members send through a {@link RemoteSet}. Thread-safe. */
 final class Answers implements StreamServer.Answers {
-  /** A disk that hangs here holds a failover for no longer. */
+  /** Limits how long a hung local disk can delay another member's takeover. */
   private static final int MOST_SECONDS = 60;
 
   private final Cluster cluster;
@@ -72,7 +72,10 @@ final class Answers implements StreamServer.Answers {
             }));
   }
 
-  /** What has not begun when nobody waits for it any more is not done. */
+  /**
+   * Waits for a task, and sends a keep-alive to the requester every second. After a timeout or
+   * disconnect, cancels the task if it has not started.
+   */
   private static <T> T await(Future<T> work, OutputStream to) throws IOException {
     try {
       for (int i = 0; i < MOST_SECONDS; i++) {

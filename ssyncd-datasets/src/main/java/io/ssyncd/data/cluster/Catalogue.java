@@ -17,14 +17,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that the log has of a set. Only the leader writes it, whole each time.
+ * The state of one dataset in the Raft log. Only the leader writes it, and always replaces it
+ * completely.
  *
- * @param epoch of the leader that wrote it
- * @param live that leader
- * @param liveId by which it knows its live set from anything else at that place
- * @param origin how the set went live there, in words
- * @param generations oldest first; each descends from those before it. Never empty
- * @param copies of the other balancers
+ * @param epoch the epoch of the leader that wrote it
+ * @param live the name of that leader, on which the dataset is live
+ * @param liveId the ID that distinguishes the live dataset from other data at the same location
+ * @param origin a description of how the dataset went live
+ * @param generations the retained generations, oldest first; each descends from the earlier ones.
+ *     Never empty
+ * @param copies the replicas of the other balancers, by member name
  */
 record Catalogue(
     long epoch,
@@ -34,12 +36,13 @@ record Catalogue(
     List<Generation> generations,
     SortedMap<String, Copy> copies) {
   /**
-   * What is known of a member's copy.
+   * The recorded state of one member's replica.
    *
-   * @param holds its newest whole generation
-   * @param diverged whether the live set does not descend from that
-   * @param needs what it was offered last, and may hold by now; or what its way back starts at
-   * @param seenMs when the member was last in reach
+   * @param holds its newest complete generation
+   * @param diverged whether the live dataset does not descend from that generation
+   * @param needs the generation last offered to the member, which it may have by now, or the one to
+   *     which a diverged replica must rewind
+   * @param seenMs when the member was last reachable
    */
   record Copy(
       @Nullable Generation holds, boolean diverged, @Nullable Generation needs, long seenMs) {
@@ -62,12 +65,14 @@ record Catalogue(
     return generations.get(generations.size() - 1);
   }
 
-  /** The generations that the live set is known to descend from, kept or not. */
+  /**
+   * Returns the known ancestors of the live dataset, including those that are no longer retained.
+   */
   Stream<Generation> line() {
     return Stream.concat(generations.stream(), copies.values().stream().flatMap(Copy::bases));
   }
 
-  /** What other members' next differences start at. */
+  /** Returns the generations at which the other members' next incremental transfers can start. */
   Set<GenerationName> bases() {
     return copies.values().stream()
         .flatMap(Copy::bases)
@@ -75,18 +80,27 @@ record Catalogue(
         .collect(Collectors.toSet());
   }
 
-  /** The newest generation of the line that a member has whole; null if none. */
+  /**
+   * Returns a member's newest complete generation, or null if the member has none or its replica
+   * has diverged.
+   */
   @Nullable Generation heldBy(String member) {
     Copy copy = copies.get(member);
     return member.equals(live) ? newest() : copy == null || copy.diverged() ? null : copy.holds();
   }
 
-  /** Whether the live member took it after the newest generation, and it is not committed yet. */
+  /**
+   * Returns whether the member with the live dataset took this snapshot, but has not yet committed
+   * it to the Raft log.
+   */
   boolean isPending(GenerationName name) {
     return name.epoch() == epoch && name.number() > newest().name().number();
   }
 
-  /** With a new generation, or with the newest one found to be still current. */
+  /**
+   * Returns a copy whose newest generation is the given one, which may be new or newly confirmed as
+   * current.
+   */
   Catalogue with(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());
     next.add(newest);
@@ -99,7 +113,9 @@ record Catalogue(
     return new Catalogue(epoch, live, liveId, origin, next, all);
   }
 
-  /** With a member's word of what it holds, and what it is offered. */
+  /**
+   * Returns a copy that records which generation a member holds and which one it is being offered.
+   */
   Catalogue reported(
       String member, @Nullable Generation holds, @Nullable Generation offered, long nowMs) {
     Generation known =
@@ -112,12 +128,18 @@ record Catalogue(
     return new Catalogue(epoch, live, liveId, origin, generations, all);
   }
 
-  /** In a new term of the member that has it live already. */
+  /**
+   * Returns a copy for a new leadership term of the member on which the dataset is already live.
+   */
   Catalogue resumed(long inEpoch) {
     return new Catalogue(inEpoch, live, liveId, origin, generations, copies);
   }
 
-  /** Live on a member, from a generation: later ones leave the line, and who has them diverged. */
+  /**
+   * Returns a copy in which the dataset is live on member {@code by}, starting from generation
+   * {@code from}. Later generations are dropped, and replicas that contain them are marked as
+   * diverged.
+   */
   Catalogue takenOver(long inEpoch, String by, String id, Generation from, long nowMs) {
     SortedMap<String, Copy> all = new TreeMap<>(copies);
     all.put(live, Copy.notDiverged(from.isAfter(newest()) ? from : newest(), null, nowMs));
@@ -150,7 +172,10 @@ record Catalogue(
     return new Catalogue(inEpoch, by, id, text, generations, all).with(from);
   }
 
-  /** Without members that have left, and without generations that nobody is to keep. */
+  /**
+   * Returns a copy without removed members, and without the generations that neither the retention
+   * policy nor a replica needs.
+   */
   Catalogue retained(DataConfig config, List<ClusterLink.Member> members, long nowMs) {
     SortedMap<String, Copy> all = new TreeMap<>();
     Set<GenerationName> needed = new HashSet<>(Set.of(newest().name()));

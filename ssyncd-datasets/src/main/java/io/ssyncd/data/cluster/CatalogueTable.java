@@ -11,8 +11,9 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The catalogues of all sets, the same on every member. An entry counts only in the newest epoch,
- * and only in place of the catalogue that it was made from. Read by any thread.
+ * The replicated catalogues of all datasets. A log entry is applied only if it belongs to the
+ * current epoch and was derived from the current catalogue (compare-and-set). Any thread may read
+ * the table.
  *
  * <pre>
  * entry:    format u8 | set | digest of the catalogue before, or 0, i64 | catalogue
@@ -20,12 +21,15 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class CatalogueTable {
-  /** How many sets were ever started: those that are configured no longer keep their place. */
+  /**
+   * The maximum number of datasets that were ever started. Datasets that are no longer configured
+   * stay in the table.
+   */
   static final int MOST_SETS = 255;
 
   private volatile SortedMap<String, Catalogue> sets = new TreeMap<>();
 
-  /** Null before the set is started. */
+  /** Returns a dataset's catalogue, or null if its replication has not been started. */
   @Nullable Catalogue of(String set) {
     return sets.get(set);
   }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The log and the other members, as the sets of this one use them. Thread-safe. */
+/** Gives this member's datasets access to the Raft log and to the other members. Thread-safe. */
 final class Cluster {
   private static final Logger log = LoggerFactory.getLogger(Cluster.class);
 
@@ -49,7 +49,10 @@ final class Cluster {
     return link.table().epoch();
   }
 
-  /** As far as this member has applied the log; null before the set is started. */
+  /**
+   * Returns a dataset's catalogue as of the last applied log entry, or null if its replication has
+   * not been started.
+   */
   @Nullable Catalogue catalogue(String set) {
     return table.of(set);
   }
@@ -67,7 +70,10 @@ final class Cluster {
     return catalogue;
   }
 
-  /** Nothing on a disk is changed by a catalogue that may be old. */
+  /**
+   * Waits until all committed log entries are applied, so that the disk is never changed on the
+   * basis of a stale catalogue (Raft paper, section 8).
+   */
   void catchUp() throws IOException {
     Waits.result(link.barrier());
   }
@@ -87,7 +93,7 @@ final class Cluster {
     }
   }
 
-  /** The members that are no witnesses, this one too. */
+  /** Returns all members except witnesses. This member is included. */
   List<ClusterLink.Member> balancers() {
     return link.members().stream().filter(each -> !each.witness()).toList();
   }

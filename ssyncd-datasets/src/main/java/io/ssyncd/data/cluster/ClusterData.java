@@ -31,11 +31,11 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The datasets of a node, as what its log drives beside the table. A witness has the catalogues
- * alone.
+ * Connects a member's dataset replication to the Raft log as an additional state machine. A witness
+ * stores only the dataset catalogues, and no data.
  */
 public final class ClusterData implements ClusterService, Datasets {
-  /** Names it in the log, see {@link ClusterService#code}. */
+  /** Identifies this service's entries in the Raft log. See {@link ClusterService#code}. */
   public static final int CODE = 129;
 
   private final DataConfig config;
@@ -49,7 +49,7 @@ public final class ClusterData implements ClusterService, Datasets {
     void run() throws IOException;
   }
 
-  /** Of a node that is not started yet. */
+  /** Creates the service. Replication begins when the member starts. */
   public ClusterData(
       DataConfig config, LogConfig member, Function<Dataset, DataDriver> drivers, Writers writers) {
     this.config = config;

@@ -20,7 +20,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The bytes of catalogues and offers. Texts are those of {@link DataOutput#writeUTF}.
+ * Serialises dataset catalogues and snapshot offers. Strings are encoded by {@link
+ * DataOutput#writeUTF}.
  *
  * <pre>
  * catalogue:  epoch i64 | live | liveId | origin | n u8, generation[n] | n u8, copy[n]
@@ -31,12 +32,15 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class Codec {
-  /** The first byte of entries, snapshots, questions and notices. */
+  /**
+   * The format version, which is the first byte of log entries, Raft snapshots, requests and member
+   * status messages.
+   */
   static final int FORMAT = 1;
 
   private Codec() {}
 
-  /** Writes a message. */
+  /** Writes the fields of a message after its format byte. */
   interface Fields {
     void write(DataOutput out) throws IOException;
   }
@@ -47,7 +51,7 @@ final class Codec {
     try {
       fields.write(new DataOutputStream(bytes));
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // memory does not fail
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
     }
     return bytes.toByteArray();
   }

@@ -10,24 +10,30 @@ import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether this member's copy of a dataset is no older than {@code data.every} plus one
+ * Decides whether this member's replica of a dataset is no older than {@code data.every} plus one
  * transfer. It never compares this host's wall clock with the leader's timestamps, so a clock
  * offset has no effect. Not thread-safe.
  */
 final class CopyAge {
-  /** Allows for taking a snapshot, and for the pauses before, within and after a transfer. */
+  /**
+   * Extra time allowed for taking a snapshot, and for the pauses before, during and after a
+   * transfer.
+   */
   static final Duration GRACE = Duration.ofSeconds(15);
 
   private static final int MAX_GAPS = 8;
 
   private final Duration every;
 
-  /** The latest gaps between the commits of {@link #leader}, oldest first. */
+  /** The most recent intervals between the leader's commits for this dataset, oldest first. */
   private final Deque<Long> gapsNanos = new ArrayDeque<>();
 
   private String leader = "";
 
-  /** The leader commits its newest generation once per interval, even if nothing was written. */
+  /**
+   * The last generation that the leader committed. The leader commits its newest generation once
+   * per interval, even if nothing was written.
+   */
   private @Nullable Generation confirmed;
 
   private long confirmedNanos;
@@ -39,7 +45,7 @@ final class CopyAge {
   private long pulled;
   private long progressNanos;
 
-  /** Once a copy is too old, it stays so until a transfer completes. */
+  /** Whether the replica is too old. The flag stays set until a transfer completes. */
   private boolean tooOld;
 
   CopyAge(Duration every) {
@@ -47,10 +53,11 @@ final class CopyAge {
   }
 
   /**
-   * Returns the readiness of a member that could go live. Call it several times a second.
+   * Returns the replica's readiness for a failover, judged by its age. Call this several times a
+   * second.
    *
    * @param pulledBytes the bytes received so far, which show whether a transfer makes progress
-   * @param failing whether this member's last step failed
+   * @param failing whether this member's last replication cycle failed
    */
   Readiness judge(
       Catalogue catalogue, String self, long pulledBytes, boolean failing, long nowNanos) {
@@ -86,7 +93,8 @@ final class CopyAge {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // A single missing generation may have been stamped by another leader's clock.
+      // Compare timestamps only if several generations are missing. A single one may carry a
+      // timestamp from another leader's clock.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.currentMs() - held.currentMs() > interval().plus(GRACE).toMillis();
@@ -106,8 +114,8 @@ final class CopyAge {
   }
 
   /**
-   * The leader's actual interval, which exceeds this member's setting if the leader's is longer or
-   * its snapshots are slow. The longest gap is ignored, because it may have been an outage.
+   * Returns the leader's observed snapshot interval, or this member's configured interval if that
+   * is longer. The longest observed interval is ignored, because it may have been an outage.
    */
   private Duration interval() {
     long usualNanos =

@@ -8,7 +8,10 @@ import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps the copy of a set current. On the set's thread, but for {@link #cancel}. */
+/**
+ * Keeps this member's replica of a dataset up to date by pulling from the leader. Runs on the
+ * dataset's thread, except for {@link #cancel}.
+ */
 final class Follower {
   final LongAdder pulled = new LongAdder();
   private final Cluster cluster;
@@ -17,7 +20,10 @@ final class Follower {
   private volatile @Nullable Asking asking;
   private volatile boolean livePathBlocked;
 
-  /** Is finished before a newer one is begun, or a link that keeps breaking would finish none. */
+  /**
+   * The generation whose transfer was interrupted. It is finished before a newer one is started,
+   * because an unreliable link would otherwise never complete any.
+   */
   private @Nullable Generation begun;
 
   private record Asking(RemoteSet remote, long epoch) {}
@@ -28,19 +34,28 @@ final class Follower {
     this.fallback = new FullCopyFallback(local.name);
   }
 
-  /** Another member's set, for as long as an epoch lasts. */
+  /**
+   * Returns a client for the dataset on another member. The client is closed when a newer epoch
+   * begins.
+   */
   RemoteSet connect(String member, long epoch, Throttle throttle) throws IOException {
     RemoteSet remote = new RemoteSet(cluster, member, local.name, throttle, pulled);
     asking = new Asking(remote, epoch);
     return remote;
   }
 
-  /** Returns whether the last turn failed in the steps with which a takeover also begins. */
+  /**
+   * Returns whether the last replication cycle failed while clearing the live location or rewinding
+   * the replica. A takeover begins with the same steps.
+   */
   boolean isLivePathBlocked() {
     return livePathBlocked;
   }
 
-  /** Ends what was begun before an epoch: its source may be dead, and silent for a minute. */
+  /**
+   * Aborts a transfer that began before the given epoch, because its source may have crashed and
+   * the read timeout is one minute.
+   */
   void cancel(long epoch) {
     Asking now = asking;
     if (now != null && now.epoch() < epoch) {
@@ -78,10 +93,16 @@ final class Follower {
       throw new IOException(catalogue.live() + " has no complete snapshot of the dataset to send");
     }
     Catalogue now = cluster.started(local.name);
-    if (now.epoch() == catalogue.epoch()) { // else what was pulled may have left the line
+    if (now.epoch()
+        == catalogue
+            .epoch()) { // Prune only if the leader is unchanged, because a new leader may have
+                        // discarded the pulled
+      // generation.
       local.prune(now, holds);
       if (mode
-          == SyncMode.ROUTINE) { // also with nothing to pull: another set may wait for the space
+          == SyncMode
+              .ROUTINE) { // Free space even if nothing was pulled, because another dataset may need
+                          // the space.
         local.requireSpace(now, cluster::isReachable);
       }
     }
@@ -95,7 +116,8 @@ final class Follower {
           offer -> local.pull(new Offered(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
-      // What a file system refuses, as too large, may be gone from the next generation.
+      // Do not resume a generation that the file system rejected. The cause, such as too much data,
+      // may be gone in the next generation.
       begun = e instanceof DataException ? null : offered.generation();
       throw e;
     }

@@ -10,9 +10,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Replaces an incremental transfer that keeps failing with a full one. Only failures of {@code zfs}
- * or {@code btrfs} count, because a full copy does not help a broken connection or a full disk. A
- * {@link Takeover} does not use it, because the set would be live on no member for the whole copy.
- * Not thread-safe.
+ * or {@code btrfs} count, because a full copy does not help with a broken connection or a full
+ * disk. A {@link Takeover} does not use this fallback, because the dataset would be live on no
+ * member during the copy. Not thread-safe.
  */
 final class FullCopyFallback {
   /** The number of consecutive failures after which the next transfer is a full one. */

@@ -33,16 +33,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The sets of a node that runs: their threads, their port, and what is told of them. Thread-safe.
+ * Runs the datasets of a started member: owns their worker threads and the transfer port, and
+ * publishes their status to the other members. Thread-safe.
  */
 final class HostSets {
   private static final Logger log = LoggerFactory.getLogger(HostSets.class);
   private static final long TICK_MS = 100;
 
-  /** How long each half of a planned hand-over is waited for. */
+  /**
+   * The timeout for each of the two phases of a planned handover: the successor's catch-up, and its
+   * going live.
+   */
   private static final Duration HAND_OVER = Duration.ofSeconds(60);
 
-  /** How long a daemon that ends waits for the next leader's first word. */
+  /** How long a stopping daemon waits for the next leader's first request. */
   private static final Duration ELECTION = Duration.ofSeconds(15);
 
   final Cluster cluster;
@@ -99,7 +103,10 @@ final class HostSets {
     }
   }
 
-  /** Not for the reports of other members, nor for what this one commits itself. */
+  /**
+   * Wakes a dataset's worker if the epoch or the list of generations has changed. Replica reports
+   * and this member's own commits do not wake it.
+   */
   private void wakeForNews(String name, SetLoop loop, long epoch) {
     Catalogue now = cluster.catalogue(name);
     if (now != null) {
@@ -169,13 +176,17 @@ final class HostSets {
     }
   }
 
-  /** Has the heir catch up while the sets are still live, so that little is left for afterwards. */
+  /**
+   * Lets the successor catch up while the datasets are still live on this member, so that little
+   * data remains to transfer during the handover.
+   */
   void prepareHeir(String heir) throws IOException {
     long began = System.nanoTime();
     for (String set : loops.keySet().stream().filter(view::isServing).toList()) {
       boolean knownIncomplete = view.isIncomplete(set, cluster.started(set));
       try {
-        // The caller judged the successor by a readiness that did not include a new finding.
+        // Cancel the handover if the snapshot reveals a new unreplicated mount or subvolume,
+        // because the successor's readiness was checked without that knowledge.
         if (snapshot(set).incomplete() && !knownIncomplete) {
           throw DataException.refused(
               "The handover was cancelled, because dataset "
@@ -188,7 +199,8 @@ final class HostSets {
         if (DataException.reasonOf(e) == DataException.Reason.REFUSED) {
           throw e;
         }
-        // A leader whose disk fails is one to leave.
+        // Continue with the handover, because a failing disk is a good reason to move leadership
+        // away.
         log.warn(
             "Dataset {}: could not take a snapshot before the handover: {}", set, e.getMessage());
       }
@@ -224,7 +236,10 @@ final class HostSets {
     return Optional.ofNullable(cluster.catalogue(set));
   }
 
-  /** The log is left by now, but the port answers until the next leader has what was live here. */
+  /**
+   * Stops all datasets after Raft has stopped. The transfer port stays open until the next leader
+   * has pulled the datasets that were live here, or a timeout expires.
+   */
   void close() {
     loops.values().forEach(SetLoop::end);
     StreamServer port = server;

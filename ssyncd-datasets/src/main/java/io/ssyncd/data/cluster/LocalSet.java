@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A set on this host's disk, held against its catalogue. On the set's thread. */
+/**
+ * Reconciles a dataset on the local disk with its catalogue in the Raft log. Runs on the dataset's
+ * thread.
+ */
 final class LocalSet {
   private static final Logger log = LoggerFactory.getLogger(LocalSet.class);
 
@@ -32,7 +35,10 @@ final class LocalSet {
     this.config = config;
   }
 
-  /** The newest generation of the line that is whole here; null if there is none. */
+  /**
+   * Returns the newest generation of the live dataset's history that is complete on this disk, or
+   * null if there is none.
+   */
   @Nullable Generation whole(Catalogue catalogue) throws IOException {
     List<Snapshot> held = disk.snapshots();
     return catalogue
@@ -42,7 +48,10 @@ final class LocalSet {
         .orElse(null);
   }
 
-  /** Whether what the catalogue calls live is here, and not merely something at its place. */
+  /**
+   * Returns whether the data at the live location has the ID that the catalogue records for the
+   * live dataset.
+   */
   boolean hasLive(Catalogue catalogue) throws IOException {
     return catalogue.liveId().equals(disk.liveId());
   }
@@ -61,7 +70,11 @@ final class LocalSet {
     List<Snapshot> held = disk.snapshots();
     Generation last = pending(catalogue, held).orElse(catalogue.newest());
     Generation same = new Generation(last.snapshot(), last.takenMs(), nowMs, last.written());
-    boolean whole = held.contains(last.snapshot()); // not after a part was renamed or destroyed
+    boolean whole =
+        held.contains(
+            last
+                .snapshot()); // The last generation is incomplete if a child dataset was renamed or
+                              // destroyed since.
     if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
     }
@@ -76,7 +89,10 @@ final class LocalSet {
         head(disk.snapshots()).orElseThrow(), nowMs, nowMs, last.written() + bytes);
   }
 
-  /** Gives up what the catalogue has live here; returns its last state, as far as that is here. */
+  /**
+   * Takes the live dataset offline for a new leader. Returns its final generation, or null if this
+   * disk has none.
+   */
   @Nullable Generation release(Catalogue catalogue) throws IOException {
     if (!hasLive(catalogue)) {
       retire(catalogue);
@@ -98,18 +114,27 @@ final class LocalSet {
     return last;
   }
 
-  /** Of the member that was live: the last generation that it took, committed or not. */
+  /**
+   * Returns the last generation that this member took while the dataset was live here, whether
+   * committed or not.
+   */
   @Nullable Generation lastTaken(Catalogue catalogue) throws IOException {
     return pending(catalogue, disk.snapshots()).orElse(whole(catalogue));
   }
 
-  /** Clears the live place. What was written there becomes a snapshot that no catalogue names. */
+  /**
+   * Takes any dataset at the live location offline. Its remaining changes are saved in a snapshot
+   * that is not recorded in the catalogue.
+   */
   void retire(Catalogue catalogue) throws IOException {
     if (disk.liveId() == null) {
       return;
     }
     disk.takeDown(catalogue.epoch());
-    if (disk.liveId() != null) { // else the driver knew it for a stranger, and has set it aside
+    if (disk.liveId()
+        != null) { // If the live location is empty now, the driver found unrelated data there and
+                   // made it a
+      // preserved copy.
       List<Snapshot> held = disk.snapshots();
       GenerationName last = next(0, catalogue.newest().name().number(), held);
       if (disk.snapshot(last, head(held).map(Snapshot::name).orElse(null)) == 0) {
@@ -119,7 +144,10 @@ final class LocalSet {
     }
   }
 
-  /** Sets aside what the copy has after its last generation that the live set descends from. */
+  /**
+   * Rewinds the replica to its last generation that is an ancestor of the live dataset. Later data
+   * becomes a preserved copy.
+   */
   void rejoin(Catalogue catalogue) throws IOException {
     List<Snapshot> held = disk.snapshots();
     Optional<Snapshot> common =
@@ -129,7 +157,10 @@ final class LocalSet {
     }
   }
 
-  /** An id alone proves nothing, because btrfs snapshots with different contents can share one. */
+  /**
+   * Returns whether a snapshot is an ancestor of the live dataset. The name must match too, because
+   * btrfs snapshots with different contents can share an ID.
+   */
   private static boolean isInLine(Snapshot held, Catalogue catalogue) {
     return catalogue
         .line()
@@ -137,7 +168,10 @@ final class LocalSet {
         .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
   }
 
-  /** Readies a whole generation to go live; returns the id that it will have there. */
+  /**
+   * Prepares a complete generation to become the live dataset, and returns the ID that the live
+   * dataset will have.
+   */
   String prepare(Generation from, Catalogue catalogue) throws IOException {
     rewind(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
     return disk.prepare(from.name(), catalogue.epoch());
@@ -156,7 +190,10 @@ final class LocalSet {
     }
   }
 
-  /** Success is not that two programs said so, but that the generation is here. */
+  /**
+   * Pulls a generation, and verifies that it is complete on disk instead of trusting the exit codes
+   * of the send and receive commands.
+   */
   Generation pull(Offered offered, Catalogue catalogue) throws IOException {
     Generation generation = offered.generation();
     disk.pull(generation.name(), offered.offer(), catalogue.epoch());
@@ -168,7 +205,10 @@ final class LocalSet {
     return generation;
   }
 
-  /** Drops generations before a whole one that the catalogue names no more. */
+  /**
+   * Deletes the snapshots that are older than the given complete generation and are no longer
+   * listed in the catalogue.
+   */
   void prune(Catalogue catalogue, Generation whole) throws IOException {
     Set<GenerationName> gone = new HashSet<>(before(whole, disk.snapshots()));
     catalogue.generations().forEach(named -> gone.remove(named.name()));
@@ -178,9 +218,11 @@ final class LocalSet {
   }
 
   /**
-   * Below {@code min-free} the oldest generation goes, one each time, and no new one comes.
+   * If free space is below {@code min-free}, deletes one old generation and throws, so that no new
+   * generation is added.
    *
-   * @param reachable members whose bases stay: a full copy would cost them more
+   * @param reachable selects the members whose incremental bases are kept, to spare them a full
+   *     copy
    */
   void requireSpace(Catalogue catalogue, Predicate<String> reachable) throws IOException {
     DataDriver.Facts facts = disk.facts();
@@ -215,7 +257,10 @@ final class LocalSet {
         .toList();
   }
 
-  /** When it was taken is not known any more: it counts as no younger than the one before. */
+  /**
+   * Returns the newest snapshot if it was taken but never committed. Its creation time is unknown,
+   * so it gets the time of the previous generation.
+   */
   private static Optional<Generation> pending(Catalogue catalogue, List<Snapshot> held) {
     Generation before = catalogue.newest();
     return head(held)

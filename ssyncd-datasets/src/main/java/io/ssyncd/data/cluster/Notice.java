@@ -9,17 +9,19 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What a balancer tells the others beside the log: {@code format u8 | port u16 | n u8, (set | live
- * u8 | trouble u8)[n]}, where trouble is 1 for failing, and 2 for that and empty. Live is 2 for a
- * set that is live and incomplete, which release 1.0.0 reads as live.
+ * The status message that a balancer sends to the other members outside the Raft log. The format is
+ * {@code format u8 | port u16 | n u8, (set | live u8 | trouble u8)[n]}. Trouble is 1 for failing,
+ * and 2 for failing without a complete generation. Live is 2 for a live dataset with unreplicated
+ * parts, which release 1.0.0 reads as live.
  */
 record Notice(int port, SortedMap<String, State> sets) {
   /**
-   * How a set stands there.
+   * The state of one dataset on the reporting member.
    *
-   * @param failing whether its last step failed
-   * @param empty whether that step also found no whole generation, whatever the log has of it
-   * @param incomplete whether it is live and has subvolumes or mounts that are not replicated
+   * @param failing whether the last replication cycle failed
+   * @param empty whether that cycle also found no complete generation, regardless of the catalogue
+   * @param incomplete whether the dataset is live and has subvolumes or mounts that are not
+   *     replicated
    */
   record State(boolean live, boolean failing, boolean empty, boolean incomplete) {}
 
@@ -37,7 +39,7 @@ record Notice(int port, SortedMap<String, State> sets) {
             }));
   }
 
-  /** Empty for what this release cannot read: that member has told nothing. */
+  /** Decodes a status message. Returns an empty result if this release cannot read it. */
   static Optional<Notice> decode(Bytes bytes) {
     try {
       DataInput in = Codec.fields(bytes.toArray());

@@ -3,5 +3,8 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.Offer;
 
-/** A whole generation of some member, and the way to pull it. */
+/**
+ * A generation that is complete on some member, together with the offer from which it can be
+ * pulled.
+ */
 record Offered(Generation generation, Offer offer) {}

@@ -13,15 +13,18 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set on another balancer, whose {@link Answers} are at the other end.
+ * The client for a dataset on another balancer. A request is {@code format u8 | kind u8 | set |
+ * arguments}, and a response begins with {@code format u8}. A question mark denotes an optional
+ * field.
  *
- * <pre>
- * question: format u8 | kind u8 | set | ...        answer: format u8 | ...
- * OFFER     holds? | wish?                         generation? | parts, if there is one
- * RELEASE   epoch i64 | catalogue                  the same
- * SNAPSHOT                                         generation | incomplete u8 (not from 1.0.0)
- * SEND      path | base | token                    no format: the stream, of the last offer
- * </pre>
+ * <ul>
+ *   <li>OFFER takes {@code held generation? | generation to resume?} and returns {@code
+ *       generation?}, followed by its parts if present.
+ *   <li>RELEASE takes {@code epoch i64 | catalogue} and returns the same as OFFER.
+ *   <li>SNAPSHOT returns {@code generation | incomplete u8}; release 1.0.0 omits the flag.
+ *   <li>SEND takes {@code path | base | token} and returns the raw stream from the last offer,
+ *       without a format byte.
+ * </ul>
  */
 final class RemoteSet implements AutoCloseable {
   static final int OFFER = 1;
@@ -45,9 +48,11 @@ final class RemoteSet implements AutoCloseable {
   }
 
   /**
-   * Tells what this member holds; returns something later, if the other has that.
+   * Reports the generation that this member holds, and returns an offer if the other member has a
+   * newer one.
    *
-   * @param wish what was begun and is to be finished, if it is still there
+   * @param wish a generation whose interrupted transfer should be finished, if the other member
+   *     still has it
    */
   Optional<Offered> offer(@Nullable Generation holds, @Nullable Generation wish)
       throws IOException {
@@ -60,12 +65,15 @@ final class RemoteSet implements AutoCloseable {
             }));
   }
 
-  /** Only tells what this member holds. */
+  /** Reports the generation that this member holds, and ignores any offer in the response. */
   void report(Generation holds) throws IOException {
     var unused = offer(holds, null);
   }
 
-  /** Has the member that was live give the set up, for the leader of this epoch. */
+  /**
+   * Requests the previous leader to take the dataset offline for the leader of {@code epoch}.
+   * Returns an offer of the final generation.
+   */
   Optional<Offered> release(long epoch, Catalogue catalogue) throws IOException {
     return offered(
         question(
@@ -127,7 +135,9 @@ final class RemoteSet implements AutoCloseable {
         });
   }
 
-  /** From any thread: what is under way fails. */
+  /**
+   * Closes the connections, which fails all requests in progress. Any thread may call this method.
+   */
   @Override
   public void close() {
     client.close();

@@ -71,20 +71,23 @@ final class SetLoop {
     this.thread = Threads.newDaemon("data-" + name, this::run);
   }
 
-  // ---- any thread ----
+  // ---- Methods that any thread may call ----
 
   void begin() {
     thread.start();
   }
 
-  /** Has a turn made soon. */
+  /** Schedules a replication cycle as soon as possible. */
   void wake() {
     if (!due.getAndSet(true)) {
       var unused = submit(() -> name);
     }
   }
 
-  /** Done when the set is live here, or is not started. */
+  /**
+   * Called when this member becomes the leader. The future completes when the dataset is live here,
+   * or immediately if its replication has not been started.
+   */
   CompletableFuture<Void> promoted(long epoch, WriteOrder.Fence fence) {
     CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
     wake();
@@ -95,7 +98,7 @@ final class SetLoop {
     return state.summary();
   }
 
-  /** Of the last turn; null if it went well. */
+  /** Returns the failure of the last replication cycle, or null if it succeeded. */
   @Nullable Exception failure() {
     return state.failure;
   }
@@ -105,20 +108,28 @@ final class SetLoop {
   }
 
   /**
-   * Returns whether the set could go live here with current data, as of the last turn.
+   * Returns whether the dataset could go live on this member with current data, as of the last
+   * replication cycle.
    *
-   * @param incomplete whether the live set has data below it that is not replicated
+   * @param incomplete whether the live dataset has nested mounts or subvolumes that are not
+   *     replicated
    */
   Readiness readiness(Catalogue catalogue, boolean incomplete) {
     return readiness.evaluate(catalogue, incomplete);
   }
 
-  /** Some leader has it live. */
+  /**
+   * Called when the dataset is live on the current leader. This member may then try to go live
+   * again.
+   */
   void served() {
     state.takeoverFailed = false;
   }
 
-  /** Whether the next leader has yet to ask for what is here. */
+  /**
+   * Returns whether the dataset was live on this member and no newer leader has requested its
+   * release yet.
+   */
   boolean isAwaited() {
     Catalogue catalogue = cluster.catalogue(name);
     return catalogue != null
@@ -158,7 +169,7 @@ final class SetLoop {
     return submit(() -> offers.release(epoch, catalogue));
   }
 
-  /** No more turns; questions are still answered. */
+  /** Stops the periodic replication cycles. Requests from other members are still served. */
   void end() {
     ending = true;
     follower.cancel(Long.MAX_VALUE);
@@ -177,7 +188,7 @@ final class SetLoop {
             new IOException(MOST_WAITING + " requests are already pending for dataset " + name));
   }
 
-  // ---- the set's thread ----
+  // ---- Methods that run on the dataset's thread ----
 
   private void run() {
     long nextNanos = System.nanoTime();
@@ -199,7 +210,7 @@ final class SetLoop {
     }
   }
 
-  /** Returns when the next one is due. */
+  /** Runs one replication cycle, and returns the delay until the next one. */
   private Duration turn() {
     long epoch = cluster.epoch();
     long began = System.nanoTime();
@@ -221,7 +232,8 @@ final class SetLoop {
       state.failure = e;
       failures.increment();
       retry.increase();
-      // Space comes back slowly, and a disk is not to be filled again all the time.
+      // Wait longer after a full disk, because space is freed slowly and each retry would fill the
+      // disk again.
       return DataException.reasonOf(e) == Reason.FULL
           ? RETRY_MOST.plusNanos(System.nanoTime() - began)
           : retry.current();
@@ -239,7 +251,7 @@ final class SetLoop {
       log.debug(
           "Dataset {}: replication is paused until there is a quorum.",
           name,
-          e); // the node warns of that
+          e); // The missing quorum already has its own warning.
       return RETRY;
     }
     look();
@@ -248,7 +260,8 @@ final class SetLoop {
       if (now != null) {
         long began = System.nanoTime();
         leader.commitSnapshot(now, SyncMode.ROUTINE);
-        // Followers expect one commit per interval. A slow disk still gets a pause.
+        // Followers expect one commit per interval. Even a slow disk gets a pause of a quarter of
+        // the interval.
         Duration every = cluster.config.every();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
@@ -274,7 +287,8 @@ final class SetLoop {
         local.disk.check();
       }
       local.disk.recover(catalogue.epoch());
-      // What an operator has put in its place while it was live waits for that operator's word.
+      // If an operator replaced the dataset while it was live, stay leader and wait for "ssyncdctl
+      // data start --force".
       String id = catalogue.live().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

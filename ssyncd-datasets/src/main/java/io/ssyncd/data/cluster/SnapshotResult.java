@@ -8,8 +8,8 @@ import java.io.IOException;
 /**
  * The leader's response to a request for a snapshot.
  *
- * @param newest the generation that equals the live set
- * @param incomplete whether the live set has mounts or subvolumes that the generation lacks
+ * @param newest the generation that equals the live dataset
+ * @param incomplete whether the live dataset has mounts or subvolumes that the generation lacks
  */
 record SnapshotResult(Generation newest, boolean incomplete) {
   byte[] encode() {

@@ -17,12 +17,15 @@ import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** How the sets stand, from the log, the members' notices and this host's last turns. */
+/**
+ * Builds dataset status and warnings from the Raft log, the members' status messages and the local
+ * workers.
+ */
 record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
   private static final Duration NOTICE = Duration.ofDays(1);
   private static final int MAX_NAMED = 5;
 
-  /** The sets of this member, and of all others in reach. */
+  /** Returns the names of the datasets on this member and on all reachable balancers. */
   SortedSet<String> names() {
     SortedSet<String> names = new TreeSet<>();
     cluster.config.sets().forEach(set -> names.add(set.name()));
@@ -33,7 +36,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
     return names;
   }
 
-  /** Whether the present leader has it live. */
+  /** Returns whether the dataset is live on the current leader. */
   boolean isServing(String set) {
     Catalogue catalogue = cluster.catalogue(set);
     return catalogue != null
@@ -42,7 +45,7 @@ record StatusView(Cluster cluster, Map<String, SetLoop> loops) {
         && state(catalogue.live(), set).filter(Notice.State::live).isPresent();
   }
 
-  /** Returns whether the member on which the set is live has data below it that no copy gets. */
+  /** Returns whether the live dataset has nested mounts or subvolumes that are not replicated. */
   boolean isIncomplete(String set, Catalogue catalogue) {
     return cluster.isReachable(catalogue.live())
         && state(catalogue.live(), set).filter(Notice.State::incomplete).isPresent();

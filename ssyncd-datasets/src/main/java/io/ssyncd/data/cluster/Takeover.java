@@ -12,13 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings the newest state in reach to a new leader, and has the log say that it is live there. One
- * for each failover, however often it is tried.
+ * Pulls the newest reachable generation of a dataset to a new leader, and commits that the dataset
+ * is live there. One instance covers all attempts of one failover.
  */
 final class Takeover {
   private static final Logger log = LoggerFactory.getLogger(Takeover.class);
 
-  /** For how long a member is tried again that has something newer, and answers the log. */
+  /** How long a failing pull is retried while the source member is still reachable through Raft. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private static final Duration PAUSE = Duration.ofMillis(500);
@@ -28,7 +28,10 @@ final class Takeover {
   private final Follower follower;
   private final Catalogue catalogue;
 
-  /** Its own: a set that is live nowhere does not wait behind the full copy of another. */
+  /**
+   * A separate throttle, so that a dataset that is live nowhere does not wait behind another
+   * dataset's full copy.
+   */
   private final Throttle throttle;
 
   private long epoch;
@@ -51,7 +54,10 @@ final class Takeover {
     return catalogue.equals(present);
   }
 
-  /** The log speaks before the disk: a leader that was deposed meanwhile does not go live. */
+  /**
+   * Performs the takeover and returns the new catalogue. The catalogue is committed before the
+   * dataset goes live, so a deposed leader cannot go live.
+   */
   Catalogue run(long inEpoch) throws IOException {
     epoch = inEpoch;
     boolean wasHere = catalogue.live().equals(cluster.self);
@@ -78,10 +84,13 @@ final class Takeover {
     local.rejoin(catalogue);
     best = wasHere ? local.lastTaken(catalogue) : held();
     if (best == null) {
-      pullNewest(); // a full copy takes long: meanwhile the set stays live where it is
+      pullNewest(); // A full copy is slow, so pull it first, while the dataset is still live on the
+                    // previous
+      // leader.
     }
     if (!wasHere) {
-      // Also if it has left the log: a daemon that ends waits for this question.
+      // Send the request even if the previous leader has stopped Raft, because a stopping daemon
+      // waits for it.
       pull(catalogue.live(), remote -> remote.release(epoch, catalogue));
     }
     pullNewest();
@@ -92,7 +101,8 @@ final class Takeover {
   }
 
   /**
-   * What an earlier try has pulled counts, though no catalogue names it: its source may be gone.
+   * Returns the newest complete local generation. One pulled by an earlier attempt counts even if
+   * the catalogue lacks it, because its source may be gone.
    */
   private @Nullable Generation held() throws IOException {
     return best != null && local.disk.snapshots().contains(best.snapshot())
@@ -120,7 +130,10 @@ final class Takeover {
         } else if (offered != null
             && best != null
             && best.snapshot().equals(offered.generation().snapshot())) {
-          best = offered.generation(); // the same, known to be current
+          best =
+              offered
+                  .generation(); // The snapshot is the same, but the offer has a newer confirmation
+                                 // time.
         }
         return;
       } catch (IOException e) {
@@ -134,7 +147,10 @@ final class Takeover {
         if (System.nanoTime() - giveUpNanos > 0
             || Waits.until(() -> !cluster.isReachable(member), PAUSE)) {
           if (hasNewer && cluster.isReachable(member) && !gaveWay) {
-            gaveWay = true; // so that another one leads; if none does, old data is better than none
+            gaveWay =
+                true; // Fail once, so that another member can become leader. The next attempt goes
+                      // live with
+            // older data rather than none.
             throw e;
           }
           log.warn(

@@ -9,13 +9,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
 
-/** Waiting, for threads that have nothing else to do; failures are those of I/O. */
+/** Blocking waits that report failures and interrupts as I/O exceptions. */
 final class Waits {
   private static final Duration LOOK = Duration.ofMillis(20);
 
   private Waits() {}
 
-  /** Whether it came to hold in time. */
+  /** Polls a condition, and returns whether it became true before the timeout. */
   static boolean until(BooleanSupplier condition, Duration most) throws InterruptedIOException {
     long began = System.nanoTime();
     try {

@@ -2,18 +2,21 @@ package io.ssyncd.data.disk;
 
 import java.util.Collection;
 
-/** The names of what a set has set aside: {@code www.lost-7}, then {@code www.lost-7-2}. */
+/**
+ * Generates and recognises the names of a dataset's preserved copies, such as {@code www.lost-7}
+ * and then {@code www.lost-7-2}.
+ */
 record Aside(String set) {
   boolean matches(String name) {
     return name.matches(set + "\\.(lost|gone)-[0-9-]+");
   }
 
-  /** For what may be on no other member. */
+  /** Returns an unused name for preserved data that may exist on no other member. */
   String lost(long epoch, Collection<String> taken) {
     return free(set + ".lost-" + epoch, taken);
   }
 
-  /** For a part that the live set has no more. */
+  /** Returns an unused name for a child dataset that was removed from the live dataset. */
   String gone(long epoch, Collection<String> taken) {
     return free(set + ".gone-" + epoch, taken);
   }

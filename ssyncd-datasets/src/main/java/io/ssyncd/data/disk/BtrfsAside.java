@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Preserves the data of a btrfs set that may exist nowhere else, until an operator drops it. Each
- * item has an entry in {@code copies}, such as {@code www.lost-7}.
+ * Preserves btrfs data that may exist nowhere else, until an operator drops it. Each preserved copy
+ * has an entry in the directory {@code copies}, such as {@code www.lost-7}.
  */
 final class BtrfsAside {
   private static final Logger log = LoggerFactory.getLogger(BtrfsAside.class);
@@ -44,7 +44,7 @@ final class BtrfsAside {
     }
   }
 
-  /** Returns the names that {@link #drop} accepts. */
+  /** Returns the names of the preserved copies, which {@link #drop} accepts. */
   List<String> names() throws IOException {
     return entries(copies).stream()
         .map(name -> name.split("@", -1)[0])
@@ -53,7 +53,7 @@ final class BtrfsAside {
         .toList();
   }
 
-  /** Sets aside the subvolume, directory or file at a path, if there is one. */
+  /** Moves the subvolume, directory or file at a path into a preserved copy, if the path exists. */
   void keep(Path path, long epoch) throws IOException {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
       return;
@@ -66,7 +66,7 @@ final class BtrfsAside {
           "Cannot move the files at the dataset's path to the directory for preserved copies, which"
               + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
           e);
-      // The link comes first, so that a crash cannot leave the data unreported.
+      // Create the symbolic link before the move, so that a crash cannot leave the data unreported.
       Files.createSymbolicLink(entry, besideLive(entry));
       try {
         Files.move(path, besideLive(entry), ATOMIC_MOVE);
@@ -77,13 +77,16 @@ final class BtrfsAside {
     }
   }
 
-  /** Sets aside data whose proof does not hold, and logs the reason. */
+  /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
   void keep(Path path, DeletionProof failed, long epoch) throws IOException {
     log.warn("{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", failed);
     keep(path, epoch);
   }
 
-  /** Sets aside snapshots, given oldest first, as one item that is named after the newest. */
+  /**
+   * Moves snapshots, given oldest first, into one preserved copy. The newest snapshot gets the
+   * copy's name; older ones get a suffix.
+   */
   void keepSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {
     String item = naming.lost(epoch, names());
@@ -93,7 +96,7 @@ final class BtrfsAside {
     }
   }
 
-  /** Destroys an item; returns its entries and the subvolumes nested in them. */
+  /** Destroys a preserved copy, and returns the paths of its entries and nested subvolumes. */
   List<String> drop(String name, boolean dryRun) throws IOException {
     List<Path> tops = new ArrayList<>();
     for (String each : entries(copies)) {
@@ -125,9 +128,11 @@ final class BtrfsAside {
   }
 
   /**
-   * Removes a tree depth first, without following links, and collects its subvolumes.
+   * Removes a tree depth first, without following symbolic links, and collects the paths of its
+   * subvolumes.
    *
-   * @param unlink false within a subvolume, whose deletion takes its plain files along
+   * @param unlink false inside a subvolume, because deleting the subvolume also deletes its plain
+   *     files
    */
   private void remove(
       Path path, DeletionProof proof, boolean dryRun, boolean unlink, List<String> found)
@@ -154,7 +159,10 @@ final class BtrfsAside {
     }
   }
 
-  /** Where an item lies that could not be moved into {@code copies}. Its entry links to there. */
+  /**
+   * Returns the path next to the live subvolume for a preserved copy that cannot be moved into
+   * {@code copies}. The entry in {@code copies} is a symbolic link to that path.
+   */
   private Path besideLive(Path entry) {
     return live.resolveSibling("." + entry.getFileName());
   }

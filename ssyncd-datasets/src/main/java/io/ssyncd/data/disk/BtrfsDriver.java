@@ -31,16 +31,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A set that is a subvolume. All else lies side by side in {@code copies}, for a read-only
- * subvolume cannot be moved to another directory:
+ * The driver for a dataset that is a btrfs subvolume. Everything except the live subvolume is
+ * stored directly in {@code copies}, because a read-only subvolume cannot be moved to another
+ * directory:
  *
- * <pre>
- * www@ssyncd-7-812           a generation
- * www@ssyncd-7-813.partial   an empty file: that one is not on the disk whole
- * www.down                   the live set, on its way there or back
- * www.retired-4711           the former live set, see {@link RetiredSubvolume}
- * www.lost-7                 set aside; its earlier generations are www.lost-7@ssyncd-...
- * </pre>
+ * <ul>
+ *   <li>{@code www@ssyncd-7-812}: a generation
+ *   <li>{@code www@ssyncd-7-813.partial}: an empty file that marks that generation as incomplete
+ *   <li>{@code www.down}: the live subvolume while it is offline
+ *   <li>{@code www.retired-4711}: the former live subvolume; see {@link RetiredSubvolume}
+ *   <li>{@code www.lost-7}: a preserved copy; its earlier generations are {@code
+ *       www.lost-7@ssyncd-...}
+ * </ul>
  */
 final class BtrfsDriver implements DataDriver {
   private static final Logger log = LoggerFactory.getLogger(BtrfsDriver.class);
@@ -57,10 +59,13 @@ final class BtrfsDriver implements DataDriver {
   private final Path copies;
   private final Path down;
 
-  /** Snapshots do not change, and asking costs a process for each. */
+  /**
+   * Caches the output of {@code btrfs subvolume show}, because snapshots are immutable and each
+   * query starts a process.
+   */
   private final Map<GenerationName, Subvolume> shown = new HashMap<>();
 
-  /** The latest snapshot of the live set that this driver took; null if there is none. */
+  /** The latest snapshot of the live subvolume that this driver took; null if there is none. */
   private @Nullable Capture capture;
 
   /**
@@ -101,7 +106,10 @@ final class BtrfsDriver implements DataDriver {
               + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
               + " instead");
     }
-    btrfs.run("filesystem", "df", above.toString()); // fails on all but btrfs
+    btrfs.run(
+        "filesystem",
+        "df",
+        above.toString()); // This command fails unless the file system is btrfs.
   }
 
   @Override
@@ -118,8 +126,9 @@ final class BtrfsDriver implements DataDriver {
   }
 
   /**
-   * Release 1.0.0 gave all snapshots of a once received subvolume the same id. They can be neither
-   * sent nor told apart, so no other member is known to have their data.
+   * Turns snapshots with an inherited received UUID into preserved copies. Release 1.0.0 gave all
+   * snapshots of a received subvolume the same ID. They can be neither sent nor distinguished, so
+   * no other member is known to have their data.
    */
   private void setAsideInherited(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -203,7 +212,8 @@ final class BtrfsDriver implements DataDriver {
     shown.remove(name);
     capture = null;
     if (show(writable()).hasReceivedUuid()) {
-      // A read-only snapshot would inherit that UUID, and a writable one does not.
+      // A read-only snapshot would inherit the received UUID, so take a writable snapshot and then
+      // make it read-only.
       createAtomically(
           name,
           () -> {
@@ -229,7 +239,11 @@ final class BtrfsDriver implements DataDriver {
       SubvolumeUsers.requireNone(live, number);
       move(live, down);
     }
-    SubvolumeUsers.requireNone(down, number); // who came between the look and the move
+    SubvolumeUsers.requireNone(
+        down,
+        number); // Check again, because a process may have opened the subvolume between the first
+                 // check and the
+    // move.
   }
 
   @Override
@@ -246,7 +260,10 @@ final class BtrfsDriver implements DataDriver {
 
   @Override
   public String prepare(GenerationName newest, long epoch) throws IOException {
-    clearLivePlace(epoch); // if that fails, then before the log has spoken
+    clearLivePlace(
+        epoch); // Clear the live location now, so that a failure occurs before the takeover is
+                // committed to the
+    // Raft log.
     aside.keep(down, epoch);
     capture = null;
     btrfs.run("subvolume", "snapshot", path(newest).toString(), down.toString());
@@ -294,7 +311,8 @@ final class BtrfsDriver implements DataDriver {
     if (base.equals(part.id())) {
       return;
     }
-    aside.keep(path(name), epoch); // of an earlier cluster
+    aside.keep(
+        path(name), epoch); // An existing snapshot with this name comes from an earlier cluster.
     shown.remove(name);
     try {
       receive(name, from, base);
@@ -302,7 +320,8 @@ final class BtrfsDriver implements DataDriver {
       if (base.isEmpty() || DataException.reasonOf(e) != DataException.Reason.BASE_DIFFERS) {
         throw e;
       }
-      // Debian 12's btrfs-progs do not find the source of a reflink on the way back.
+      // On Debian 12, btrfs receive cannot find the source of a reflink when replicating back to a
+      // former leader.
       log.warn(
           "The incremental btrfs transfer failed. Pulling a full copy instead: {}", e.getMessage());
       receive(name, from, "");
@@ -322,9 +341,16 @@ final class BtrfsDriver implements DataDriver {
     void run() throws IOException;
   }
 
-  /** A received UUID does not prove completeness, because it reaches the disk before the data. */
+  /**
+   * Creates a snapshot while a marker file flags it as incomplete. A received UUID does not prove
+   * completeness, because it reaches the disk before the data.
+   */
   private void createAtomically(GenerationName name, Creation creation) throws IOException {
-    if (Files.exists(path(name), LinkOption.NOFOLLOW_LINKS)) { // The marker would condemn it.
+    if (Files.exists(
+        path(name),
+        LinkOption
+            .NOFOLLOW_LINKS)) { // Creating the marker file would cause the existing snapshot to be
+                                // deleted as incomplete.
       throw new FileAlreadyExistsException(path(name).toString());
     }
     Path marker = Files.createFile(Path.of(path(name) + PARTIAL));
@@ -422,7 +448,10 @@ final class BtrfsDriver implements DataDriver {
     return subvolumes.show(subvolume);
   }
 
-  /** Packages create empty directories, which are not worth a warning. */
+  /**
+   * Moves existing data at the live path into a preserved copy. An empty directory, as installed by
+   * packages, is deleted instead.
+   */
   private void clearLivePlace(long epoch) throws IOException {
     if (isEmptyDirectory()) {
       Files.delete(live);

@@ -5,7 +5,10 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Reads a stream of {@code btrfs send --no-data}, version 1, as the kernel's send.h has it. */
+/**
+ * Parses version 1 of the output of {@code btrfs send --no-data}, as defined in the kernel's
+ * send.h.
+ */
 final class BtrfsStream {
   private static final int HEADER = 17;
   private static final int COMMAND_HEADER = 10;
@@ -16,7 +19,10 @@ final class BtrfsStream {
 
   private BtrfsStream() {}
 
-  /** How long its changes would be with their data; 0 if it has none. */
+  /**
+   * Returns the size that the stream's changes would have with their file data, or 0 if there are
+   * no changes.
+   */
   static long changedBytes(InputStream from) throws IOException {
     long bytes = 0;
     read(from, HEADER);

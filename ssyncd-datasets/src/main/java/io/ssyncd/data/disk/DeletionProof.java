@@ -7,10 +7,11 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The rule for every delete, rollback, prune and replace: data is destroyed only if it is proven to
- * exist elsewhere, is a superseded generation, or was named by {@code data drop}. The factory
- * methods are the only accepted grounds, and {@link Program#destroy} is the only way to run a
- * destructive command. A driver whose proof does not hold keeps the data and reports it.
+ * Evidence that data may be destroyed, which every delete, rollback, prune and replace requires.
+ * Data is destroyed only if it exists elsewhere, is a superseded generation, or was named in {@code
+ * data drop}. The factory methods are the only accepted grounds, and {@link Program#destroy} is the
+ * only way to run a destructive command. If a proof is invalid, the driver keeps the data and
+ * reports it.
  */
 final class DeletionProof {
   private final String subject;
@@ -21,16 +22,17 @@ final class DeletionProof {
     this.doubts = doubts;
   }
 
-  /** An operator named something that was set aside. */
+  /** Returns the proof for a preserved copy that an operator has requested to drop. */
   static DeletionProof dropped(Aside aside, String name) {
     return new DeletionProof(name, List.of())
         .unless(!aside.matches(name), "it is not a preserved copy");
   }
 
   /**
-   * Retention gives up a generation from which a later one on this disk descends.
+   * Returns the proof for an old generation, which is valid if a later generation on this disk
+   * descends from it.
    *
-   * @param held the snapshots of the set on this disk, oldest first
+   * @param held the dataset's snapshots on this disk, oldest first
    */
   static DeletionProof superseded(GenerationName name, List<Snapshot> held) {
     List<Snapshot> from = held.stream().dropWhile(each -> !each.name().equals(name)).toList();
@@ -48,7 +50,7 @@ final class DeletionProof {
   }
 
   /**
-   * The data equals a snapshot that stays on this disk.
+   * Returns the proof for data that equals a snapshot which stays on this disk.
    *
    * @param differs the result of comparing the two after the last possible write
    */
@@ -57,12 +59,15 @@ final class DeletionProof {
         .unless(differs, "it has changed since its last snapshot");
   }
 
-  /** A transfer or snapshot did not complete. The data was never live, and its source has it. */
+  /**
+   * Returns the proof for the remains of an incomplete transfer or snapshot. That data was never
+   * live, and its source still has it.
+   */
   static DeletionProof incomplete(String subject) {
     return new DeletionProof(subject, List.of());
   }
 
-  /** A ZFS bookmark records a point in time and holds no data. */
+  /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */
   static DeletionProof bookmark(String name) {
     return new DeletionProof(name, List.of())
         .unless(!name.contains("#"), "it is not a ZFS bookmark");
@@ -73,7 +78,10 @@ final class DeletionProof {
     return condition ? unless(List.of(doubt)) : this;
   }
 
-  /** Adds reasons to keep the data, such as writers or contents that the grounds do not cover. */
+  /**
+   * Returns a proof with additional reasons to keep the data, such as active writers. Any such
+   * reason makes the proof invalid.
+   */
   DeletionProof unless(List<String> more) {
     return new DeletionProof(subject, Stream.concat(doubts.stream(), more.stream()).toList());
   }
@@ -82,7 +90,7 @@ final class DeletionProof {
     return doubts.isEmpty();
   }
 
-  /** Throws {@link DataException.Reason#REFUSED} unless the proof holds. */
+  /** Throws with {@link DataException.Reason#REFUSED} if there is any reason to keep the data. */
   void require() throws DataException {
     if (!holds()) {
       throw DataException.refused(toString());

@@ -6,11 +6,11 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** The driver for each file system. */
+/** Creates the ZFS or btrfs driver for a dataset. */
 public final class Drivers {
   private Drivers() {}
 
-  /** Touches nothing yet. */
+  /** Creates the driver for a dataset without accessing the disk. */
   public static DataDriver open(Dataset set) {
     return switch (set.fileSystem()) {
       case ZFS -> new ZfsDriver(set, new Program(List.of("zfs")));
@@ -18,7 +18,10 @@ public final class Drivers {
     };
   }
 
-  /** Why this host cannot keep the set; empty if it can. Only looks. */
+  /**
+   * Returns why this host cannot hold the dataset, or an empty result if it can. Changes nothing on
+   * disk.
+   */
   public static Optional<String> objection(Dataset set) {
     try {
       open(set).check();

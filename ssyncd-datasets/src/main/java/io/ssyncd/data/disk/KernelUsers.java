@@ -17,7 +17,10 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Finds the parts of the kernel that write to files without a process that has them open. */
+/**
+ * Finds kernel components that write to files without any process having them open: loop devices,
+ * overlay mounts and NFS exports.
+ */
 final class KernelUsers {
   /** The exports that exportfs(8) has activated. The kernel itself only caches those in use. */
   static final Path NFS_EXPORTS = Path.of("/var/lib/nfs/etab");
@@ -27,9 +30,9 @@ final class KernelUsers {
   private static final Pattern UPPER_DIRECTORY = Pattern.compile(" - overlay .*,upperdir=(/[^,]*)");
 
   /**
-   * A user and the file or directory that it writes.
+   * A kernel component, such as a loop device, and the file or directory that it writes to.
    *
-   * @param path absolute, in the mount namespace in which the user was set up
+   * @param path an absolute path in the mount namespace in which the component was set up
    */
   record User(String name, String path) {}
 
@@ -54,7 +57,10 @@ final class KernelUsers {
     return users;
   }
 
-  /** Returns the overlays in the text of a {@code /proc/PID/mountinfo}. */
+  /**
+   * Returns the overlay mounts and their upper directories, given the content of a {@code
+   * /proc/PID/mountinfo} file.
+   */
   static List<User> overlays(String mountinfo) {
     List<User> users = new ArrayList<>();
     for (String line : mountinfo.lines().toList()) {
@@ -67,7 +73,10 @@ final class KernelUsers {
     return users;
   }
 
-  /** Returns the exports of a table that contain the directory or lie within it. */
+  /**
+   * Returns the NFS exports in the given export table that contain the directory or are located
+   * below it.
+   */
   static List<String> nfsExports(Path table, Path directory) throws IOException {
     String text;
     try {
@@ -89,7 +98,10 @@ final class KernelUsers {
     return List.copyOf(exports);
   }
 
-  /** Returns a directory as it was written and with its links resolved, each with a final slash. */
+  /**
+   * Returns a directory's path as given and with symbolic links resolved, each with a trailing
+   * slash.
+   */
   private static List<String> spellings(String directory) throws IOException {
     return Stream.of(directory, Mounts.resolved(directory))
         .map(each -> each.endsWith("/") ? each : each + "/")

@@ -7,11 +7,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What commands that only look have printed. One step asks the same a dozen times, and each time
- * would cost a process that reads all snapshots of a set. Thread-safe.
+ * Caches the output of read-only {@code zfs} commands. One replication cycle repeats the same
+ * queries many times, and each would start a process that reads all snapshots. Thread-safe.
  */
 final class Listings {
-  /** A step may wait for hooks, or for another member, while an operator changes the pool. */
+  /**
+   * Cached output expires quickly, because an operator may change the pool while a cycle waits for
+   * hooks or for another member.
+   */
   private static final Duration TRUSTED = Duration.ofSeconds(2);
 
   private final Map<List<String>, Listed> known = new HashMap<>();
@@ -19,18 +22,21 @@ final class Listings {
 
   private record Listed(List<String> lines, long atNanos) {}
 
-  /** Runs a command. */
+  /** Runs a command whose output is not cached. */
   interface Look {
     List<String> at(List<String> command) throws IOException;
   }
 
-  /** Nothing is remembered before the first. */
+  /**
+   * Clears the cache at the start of a replication cycle or request. Caching is disabled until the
+   * first call.
+   */
   synchronized void beginStep() {
     inSteps = true;
     forget();
   }
 
-  /** Something may have changed. */
+  /** Clears the cache. Call this whenever the pool may have changed. */
   synchronized void forget() {
     known.clear();
   }

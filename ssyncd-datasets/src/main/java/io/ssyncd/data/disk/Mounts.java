@@ -12,13 +12,18 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The mounts of this process. Nothing can be renamed from one into another. */
+/**
+ * Reads this process's mount table. Mount boundaries matter because files cannot be renamed across
+ * them.
+ */
 final class Mounts {
   private static final Pattern OCTAL = Pattern.compile("\\\\([0-3][0-7]{2})");
 
   private Mounts() {}
 
-  /** The mount point that a directory is in. */
+  /**
+   * Returns the mount point of the file system that contains a directory, with a trailing slash.
+   */
   static String of(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
       throw DataException.refused(directory + " does not exist. Check that its disk is mounted");
@@ -32,7 +37,10 @@ final class Mounts {
         .orElse("/");
   }
 
-  /** Returns the mount points at and below a path, which need not exist. A link is not followed. */
+  /**
+   * Returns the mount points at and below a path, which need not exist. If the path itself is a
+   * symbolic link, it is not followed.
+   */
   static List<String> within(Path path) throws IOException {
     String top = real(path) + "/";
     return list("self")
@@ -43,7 +51,9 @@ final class Mounts {
         .toList();
   }
 
-  /** Returns the path as mount tables spell it, with the links in its parent resolved. */
+  /**
+   * Returns the path as it appears in mount tables, with the symbolic links in its parent resolved.
+   */
   static Path real(Path path) throws IOException {
     Path parent = path.getParent();
     try {
@@ -53,7 +63,10 @@ final class Mounts {
     }
   }
 
-  /** Resolves all links in a path from a mount or export table, if this process can find it. */
+  /**
+   * Resolves all symbolic links in a path from a mount or export table. Returns the path unchanged
+   * if it does not exist for this process.
+   */
   static String resolved(String path) throws IOException {
     File file = new File(path);
     return file.exists() ? file.getCanonicalPath() : path;
@@ -73,13 +86,17 @@ final class Mounts {
                 Matcher.quoteReplacement(Character.toString(Integer.parseInt(code.group(1), 8))));
   }
 
-  /** Whether the host would not see what this process mounts, as in systemd's sandbox. */
+  /**
+   * Returns whether mounts made by this process would be invisible to the host, as in a systemd
+   * sandbox.
+   */
   static boolean areHidden() throws IOException {
     return Files.isReadable(Path.of("/proc/1/mountinfo")) && areHidden(list("self"), list("1"));
   }
 
   /**
-   * Its root is then another mount than the host's, and takes mounts from that without giving any.
+   * Compares the mountinfo of this process with that of the host. Mounts are hidden if this
+   * process's root is a separate slave mount, which receives mount events but propagates none.
    */
   static boolean areHidden(String own, String host) {
     return own.lines()

@@ -29,8 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs {@code zfs} or {@code btrfs} like a hook: without a shell, only if not every user can
- * replace the program, and killed with its children. Thread-safe.
+ * Runs {@code zfs} or {@code btrfs} with the same safety rules as hooks: no shell is used, an
+ * executable that any user could replace is rejected, and child processes are killed together with
+ * their parent. Thread-safe.
  */
 class Program {
   private static final Logger log = LoggerFactory.getLogger(Program.class);
@@ -38,10 +39,13 @@ class Program {
   private static final int MOST_COMPLAINT = 600;
   private static final int BUSY_TRIES = 6;
 
-  /** A command that moves no stream and takes longer is killed. */
+  /** A command that transfers no stream is killed after this many minutes. */
   private static final long MOST_MINUTES = 10;
 
-  /** All failures exit with 1: their text only chooses what is tried next. */
+  /**
+   * Classifies failures by their error message, because all of them exit with code 1. The
+   * classification only determines what is tried next.
+   */
   private static final Map<Reason, Pattern> TEXTS =
       new TreeMap<>(
           Map.of(
@@ -61,12 +65,12 @@ class Program {
   final Listings listings = new Listings();
   private final List<String> command;
 
-  /** Reads what a program writes, to the end. */
+  /** Reads a command's standard output to the end. */
   interface Reader<T> {
     T read(InputStream from) throws IOException;
   }
 
-  /** Writes what a program reads. */
+  /** Writes a command's standard input. */
   interface Writer {
     void write(OutputStream to) throws IOException;
   }
@@ -79,7 +83,9 @@ class Program {
     return run(List.of(arguments));
   }
 
-  /** The lines that it printed. */
+  /**
+   * Runs a non-destructive command, invalidates the cached listings, and returns the output lines.
+   */
   List<String> run(List<String> arguments) throws IOException {
     try {
       return look(arguments);
@@ -88,7 +94,10 @@ class Program {
     }
   }
 
-  /** Runs a command that destroys data. Throws {@link Reason#REFUSED} unless the proof holds. */
+  /**
+   * Runs a command that destroys data. Throws with {@link Reason#REFUSED} unless the proof is
+   * valid.
+   */
   void destroy(DeletionProof proof, String... arguments) throws IOException {
     proof.require();
     try {
@@ -111,7 +120,10 @@ class Program {
     }
   }
 
-  /** ZFS releases a dataset a moment after an unmount or a stream. */
+  /**
+   * Runs a command, and retries while the dataset is busy. ZFS releases a dataset only shortly
+   * after an unmount or a transfer.
+   */
   private List<String> retryWhileBusy(List<String> arguments) throws IOException {
     for (int tries = 1; ; tries++) {
       try {
@@ -147,7 +159,9 @@ class Program {
     }
   }
 
-  /** Copies its output, in pieces of a pipe's size; returns its length. */
+  /**
+   * Runs a command and copies its standard output to a stream. Returns the number of bytes copied.
+   */
   long copy(List<String> arguments, OutputStream to) throws IOException {
     return read(
         arguments,
@@ -162,7 +176,10 @@ class Program {
         });
   }
 
-  /** Its input ends only if the writer succeeds; else it is killed, and sees no end of a stream. */
+  /**
+   * Runs a command with standard input from {@code writer}. If the writer fails, the command is
+   * killed before its input is closed, so it cannot mistake a truncated stream for a complete one.
+   */
   void feed(List<String> arguments, Writer writer) throws IOException {
     requireHarmless(arguments);
     try (Run run = new Run(arguments)) {
@@ -171,7 +188,9 @@ class Program {
         run.process.getOutputStream().close();
       } catch (IOException e) {
         if (run.endsWithin(Duration.ofSeconds(1))) {
-          run.awaitSuccess(); // its own words say more than "Broken pipe"
+          run
+              .awaitSuccess(); // Prefer the command's own error message, which is more useful than
+                               // "Broken pipe".
         }
         throw e;
       }
@@ -188,7 +207,9 @@ class Program {
     return new ProcessLauncher(words).inRootDirectory().inCLocale().trackDescendants().start();
   }
 
-  /** Finds a program in the PATH, and refuses it if a hook with these permissions is refused. */
+  /**
+   * Finds an executable in the PATH, and rejects it if its permissions would be unsafe for a hook.
+   */
   private static String trustedPath(String program) throws DataException {
     String search = Objects.requireNonNullElse(System.getenv("PATH"), "/usr/sbin:/usr/bin");
     Path file =
@@ -262,7 +283,9 @@ class Program {
     public void close() throws IOException {
       child.release();
       if (!process.isAlive() && process.exitValue() == 0) {
-        process.destroyForcibly(); // This only closes the pipes.
+        process
+            .destroyForcibly(); // The process has already exited, so the call above only closes its
+                                // pipes.
         return;
       }
       boolean childrenEnded = child.kill();

@@ -14,13 +14,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Disposes of a subvolume that was live. btrfs deletes a subvolume under its writers, and no search
- * finds every kind of writer. So the subvolume is first made read-only and kept as {@code
- * www.retired-TRANSACTION}, where it shares all its data with its last snapshot. Files that were
- * already open can still be written; the subvolume is then set aside instead of deleted.
+ * Disposes of a formerly live subvolume. btrfs deletes a subvolume even while it is being written,
+ * and not every writer can be detected. The subvolume is therefore first made read-only and
+ * quarantined as {@code www.retired-TRANSACTION}, where it shares all data with its last snapshot.
+ * Files that were already open can still be written; the subvolume then becomes a preserved copy
+ * instead of being deleted.
  */
 final class RetiredSubvolume {
-  /** Well above the 30 s for which Linux keeps dirty pages by default. */
+  /**
+   * How long a retired subvolume is kept before deletion. This is well above the 30 s for which
+   * Linux keeps dirty pages by default.
+   */
   static final Duration QUARANTINE = Duration.ofMinutes(10);
 
   private final Subvolumes subvolumes;
@@ -31,7 +35,7 @@ final class RetiredSubvolume {
   private final String prefix;
   private final Pattern naming;
 
-  /** A restart of the daemon starts the quarantine again. */
+  /** The start of the quarantine. A restart of the daemon restarts the quarantine. */
   private long retiredNanos = System.nanoTime();
 
   RetiredSubvolume(Dataset set, Subvolumes subvolumes, BtrfsAside aside, Duration quarantine) {
@@ -45,11 +49,11 @@ final class RetiredSubvolume {
   }
 
   /**
-   * Starts the quarantine of a subvolume. The next {@link #review} ends that of the previous one,
-   * so that a handover does not wait for a deletion.
+   * Starts the quarantine of a subvolume. The previously retired subvolume is left to the next
+   * {@link #review}, so that a handover does not wait for a deletion.
    *
-   * @param captured the transaction of its last snapshot; 0 if that is not known
-   * @param exports the table of the kernel's NFS server
+   * @param captured the btrfs transaction of the subvolume's last snapshot; 0 if unknown
+   * @param exports the export table of the kernel's NFS server
    */
   void retire(Path subvolume, long captured, Path exports, long epoch) throws IOException {
     DeletionProof proof =
@@ -69,7 +73,10 @@ final class RetiredSubvolume {
     subvolumes.makeReadOnly(retired);
   }
 
-  /** Sets the subvolume aside if it has changed, or deletes it if its quarantine is over. */
+  /**
+   * Turns each retired subvolume into a preserved copy if it has changed, or deletes it if its
+   * quarantine is over.
+   */
   void review(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
     for (String name : BtrfsAside.entries(copies)) {
@@ -96,7 +103,10 @@ final class RetiredSubvolume {
     }
   }
 
-  /** Returns the reasons why a snapshot may not hold all that the subvolume has or will have. */
+  /**
+   * Returns the reasons why the last snapshot may lack some of the subvolume's data, such as nested
+   * subvolumes or active writers.
+   */
   private List<String> contentsAndWriters(Path subvolume) throws IOException {
     if (!SubvolumeUsers.areVisible()) {
       return List.of(

@@ -19,7 +19,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds the processes, mounts and devices that could still write to a subvolume after it was moved.
- * Each subvolume has a device number of its own, in whatever namespace it is seen.
+ * It compares device numbers, because each subvolume has its own, which is the same in every mount
+ * namespace.
  */
 final class SubvolumeUsers {
   private static final Logger log = LoggerFactory.getLogger(SubvolumeUsers.class);
@@ -39,7 +40,10 @@ final class SubvolumeUsers {
     this.loopDevices = KernelUsers.loopDevices();
   }
 
-  /** Whether this process may look at those of others; if not, all would seem to use nothing. */
+  /**
+   * Returns whether this process has CAP_SYS_PTRACE. Without it, other users' processes would
+   * appear to have no open files.
+   */
   static boolean areVisible() throws IOException {
     return Files.readAllLines(Path.of("/proc/self/status"), StandardCharsets.ISO_8859_1).stream()
         .filter(line -> line.startsWith("CapEff:"))
@@ -47,7 +51,9 @@ final class SubvolumeUsers {
         .anyMatch(effective -> effective.testBit(CAP_SYS_PTRACE));
   }
 
-  /** Throws {@link DataException.Reason#BUSY} if {@link #find} finds a user. */
+  /**
+   * Throws with {@link DataException.Reason#BUSY} if a process, mount or device uses the subvolume.
+   */
   static void requireNone(Path subvolume, long number) throws IOException {
     Optional<String> user = find(subvolume, number);
     if (user.isPresent()) {
@@ -55,7 +61,7 @@ final class SubvolumeUsers {
     }
   }
 
-  /** Returns the description of any user of the subvolume with this id. */
+  /** Returns a description of one process, mount or device that uses the subvolume, if any. */
   static Optional<String> find(Path subvolume, long number) throws IOException {
     List<String> mounts = Mounts.within(subvolume);
     if (!mounts.isEmpty()) {
@@ -94,7 +100,8 @@ final class SubvolumeUsers {
     if (!searched.add(mounts)) {
       return Optional.empty();
     }
-    // The overlay of a container names a directory of the host.
+    // Try each path in both mount namespaces, because a container's overlay refers to a directory
+    // on the host.
     return Stream.concat(loopDevices.stream(), KernelUsers.overlays(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
         .map(KernelUsers.User::name)

@@ -54,7 +54,7 @@ final class Subvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // A snapshot inherits this field too. btrfs-progs print it since 5.14.2.
+    // Snapshots also inherit "Receive transid". btrfs-progs has printed this field since 5.14.2.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),
@@ -65,13 +65,14 @@ final class Subvolumes {
         received && receivedIn != null && Long.parseLong(receivedIn) < created);
   }
 
-  /** Returns the subvolumes directly below one, as paths relative to it. */
+  /** Returns the subvolumes directly below the given subvolume, as relative paths. */
   List<String> nested(Path subvolume) throws IOException {
     List<String> lines = btrfs.run("subvolume", "list", "-o", subvolume.toString());
     if (lines.isEmpty()) {
       return lines;
     }
-    // Both commands print paths from the top of the file system.
+    // Both "subvolume list" and "subvolume show" print paths relative to the top of the file
+    // system.
     String own = btrfs.run("subvolume", "show", subvolume.toString()).get(0) + "/";
     return lines.stream()
         .map(line -> line.replaceFirst(".*? path (" + Pattern.quote(own) + ")?", ""))

@@ -19,13 +19,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lists and drops what a ZFS set has set aside. An item such as {@code www.lost-7} is one of:
+ * Creates, lists and drops the preserved copies of a ZFS dataset. A preserved copy such as {@code
+ * www.lost-7} is one of:
  *
  * <ul>
- *   <li>a dataset in {@code copies}, with all below it;
- *   <li>an empty dataset there, whose property {@value #FILES} names a directory that was in the
- *       way of a mount, such as {@code /srv/.www.lost-7};
- *   <li>snapshots of the set itself, renamed to {@code @www.lost-7}.
+ *   <li>a dataset in {@code copies}, with its descendants;
+ *   <li>an empty dataset there, whose property {@code ssyncd:files} names a directory that
+ *       obstructed a mount, such as {@code /srv/.www.lost-7};
+ *   <li>snapshots of the dataset itself, renamed to {@code @www.lost-7}.
  * </ul>
  */
 final class ZfsAside {
@@ -40,7 +41,10 @@ final class ZfsAside {
     this.zfs = pool.zfs;
   }
 
-  /** Returns the names that {@link #drop} accepts. Deleted parts that retention covers are not. */
+  /**
+   * Returns the names of the preserved copies, which {@link #drop} accepts. Omits removed child
+   * datasets that snapshot retention will delete.
+   */
   List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
     for (String name : pool.takenNames()) {
@@ -53,7 +57,10 @@ final class ZfsAside {
     return names;
   }
 
-  /** Takes the snapshots of a generation out of the daemon's hands, the top part's last. */
+  /**
+   * Renames a generation's snapshots to a preserved copy, so that ssyncd no longer manages them.
+   * The top dataset's snapshot is renamed last.
+   */
   void keepSnapshots(List<ZfsPart> tree, GenerationName name, DeletionProof failed)
       throws IOException {
     String item = pool.aside.lost(name.epoch(), pool.takenNames());
@@ -69,11 +76,15 @@ final class ZfsAside {
     }
   }
 
-  /** Renames a directory or file within its parent, which takes no time and no space. */
+  /**
+   * Preserves a directory or file by renaming it within its parent directory, which needs no
+   * copying and no space.
+   */
   void keepFiles(String path, long epoch) throws IOException {
     List<String> taken = new ArrayList<>(pool.takenNames());
     String item = null;
-    for (String name : taken) { // An earlier attempt may have ended before the rename.
+    for (String name :
+        taken) { // Reuse the entry of an earlier attempt that was interrupted before the rename.
       if (pool.aside.matches(name)
           && files(name).equals(Optional.of(beside(path, name)))
           && !exists(beside(path, name))) {
@@ -86,7 +97,8 @@ final class ZfsAside {
           item = pool.aside.lost(epoch, taken)) {
         taken.add(item);
       }
-      // The dataset comes first, so that a crash cannot leave the files unreported.
+      // Create the marker dataset before the move, so that a crash cannot leave the files
+      // unreported.
       zfs.run("create", "-o", FILES + "=" + beside(path, item), pool.copies + "/" + item);
     }
     Files.move(
@@ -99,7 +111,7 @@ final class ZfsAside {
         beside(path, item));
   }
 
-  /** Destroys an item; returns all its datasets and snapshots, and its directory. */
+  /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> drop(String name, boolean dryRun) throws IOException {
     pool.listAnew();
     DeletionProof proof = DeletionProof.dropped(pool.aside, name);
@@ -145,7 +157,10 @@ final class ZfsAside {
     return all;
   }
 
-  /** Returns the directory of an item. A property that names any other directory is ignored. */
+  /**
+   * Returns the directory that belongs to a preserved copy, if any. The property is ignored unless
+   * the directory is named after the copy.
+   */
   private Optional<String> files(String name) throws IOException {
     String dataset = pool.copies + "/" + name;
     return pool.exists(dataset)
@@ -162,7 +177,10 @@ final class ZfsAside {
     return Path.of(path).resolveSibling("." + item).toString();
   }
 
-  /** Does not follow links, and keeps no list of the files, of which there can be millions. */
+  /**
+   * Deletes a directory recursively without following symbolic links. Entries are streamed, because
+   * there can be millions.
+   */
   private static void deleteTree(Path top) throws IOException {
     if (Files.isDirectory(top, NOFOLLOW_LINKS)) {
       try (DirectoryStream<Path> entries = Files.newDirectoryStream(top)) {

@@ -22,16 +22,22 @@ final class ZfsDeletion {
     this.zfs = pool.zfs;
   }
 
-  /** Discards the partial stream of a dataset. ZFS leaves its snapshots and its head alone. */
+  /**
+   * Discards a dataset's partially received stream. Its snapshots and current contents are
+   * unaffected.
+   */
   void abortReceive(ZfsPart part) throws IOException {
     pool.listAnew();
-    // A receive that failed may have removed the stream itself, and a new dataset with it.
+    // A failed receive may already have removed its partial stream, or even the new dataset.
     if (pool.exists(part.name()) && !pool.get("receive_resume_token", part.name()).equals("-")) {
       zfs.destroy(DeletionProof.incomplete(part.name()), "receive", "-A", part.name());
     }
   }
 
-  /** Destroys the parts that never reached the copy, or sets them aside if one has other data. */
+  /**
+   * Destroys the received datasets that were never moved into the replica. If any has data from
+   * another source, they become a preserved copy instead.
+   */
   void discardIncoming(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
       return;
@@ -61,9 +67,10 @@ final class ZfsDeletion {
   }
 
   /**
-   * Rolls a dataset back to a snapshot, if all later ones are from transfers that did not complete.
+   * Rolls a dataset back to a snapshot, provided that all later snapshots come from incomplete
+   * transfers.
    *
-   * @return false if it has anything else; it is unchanged then
+   * @return false if the dataset has other data; it is then unchanged
    */
   boolean rollBack(String dataset, Mark to) throws IOException {
     pool.listAnew();
@@ -109,7 +116,10 @@ final class ZfsDeletion {
     }
   }
 
-  /** Only a stream tells changes from ZFS's own bookkeeping, and a stream needs a snapshot. */
+  /**
+   * Compares a dataset with a snapshot by taking a temporary snapshot. Only a send stream
+   * distinguishes real changes from ZFS's own bookkeeping.
+   */
   private boolean differs(ZfsPart part, Mark last) throws IOException {
     String probe = part.name() + "@" + ZfsPool.PROBE;
     if (pool.exists(probe)) {
@@ -124,7 +134,10 @@ final class ZfsDeletion {
     return differs;
   }
 
-  /** The top part is received last, so a generation that it has was complete on this member. */
+  /**
+   * Returns a reason for each snapshot that does not come from an interrupted transfer. The top
+   * dataset is received last, so any generation that it has was transferred completely.
+   */
   private static List<String> notFromTransfer(List<Mark> snapshots, List<ZfsPart> copy) {
     List<String> doubts = new ArrayList<>();
     for (Mark each : snapshots) {

@@ -20,7 +20,10 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** A set that is a ZFS dataset with all below it: one tree, renamed from copy to live and back. */
+/**
+ * The driver for a ZFS dataset and its descendants. The same dataset tree serves as replica and as
+ * live dataset, and is renamed between the two locations.
+ */
 final class ZfsDriver implements DataDriver {
   private static final Comparator<ZfsPart> MOUNT_ORDER =
       Comparator.comparing(part -> part.value("mountpoint"));
@@ -125,7 +128,7 @@ final class ZfsDriver implements DataDriver {
 
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
-    // Plain "written" counts from the last snapshot of anybody.
+    // Use "written@SNAPSHOT", because plain "written" counts from the latest snapshot of any tool.
     return !pool.isOpenZfs()
         || !pool
             .listing(
@@ -169,9 +172,15 @@ final class ZfsDriver implements DataDriver {
       throw new DataException(
           DataException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    boolean stranger = pool.exists(pool.copy); // The set is there, so this is another.
+    boolean stranger =
+        pool.exists(
+            pool.copy); // If the replica exists, the dataset at the live location must be an
+                        // unrelated one.
     if (!stranger) {
-      for (ZfsPart part : parts) { // The last snapshot must have all that fsync acknowledged.
+      for (ZfsPart part :
+          parts) { // Replay the intent log, so that the final snapshot contains every write that
+                   // fsync
+        // acknowledged.
         pool.intentLogs.replay(part);
       }
     }
@@ -183,7 +192,10 @@ final class ZfsDriver implements DataDriver {
         unmounted.push(part);
       }
     } catch (DataException e) {
-      for (ZfsPart part : unmounted) { // else its files would be written into its parent
+      for (ZfsPart part :
+          unmounted) { // Mount the child again, because its files would otherwise be written into
+                       // its parent
+        // dataset.
         zfs.run("mount", part.name());
       }
       throw e;
@@ -221,7 +233,11 @@ final class ZfsDriver implements DataDriver {
         break;
       }
     }
-    new ZfsMountPoints(set, pool).clear(epoch); // If that fails, the catalogue is still unchanged.
+    new ZfsMountPoints(set, pool)
+        .clear(
+            epoch); // Clear the mount points now, so that a failure occurs before the takeover is
+                    // committed to the
+    // Raft log.
     String guid = pool.guid(pool.copy);
     if (guid == null) {
       throw new IOException("the replica " + pool.copy + " no longer exists");
@@ -295,7 +311,10 @@ final class ZfsDriver implements DataDriver {
     return new ZfsAside(pool).drop(aside, dryRun);
   }
 
-  /** Refuses what could not be copied. */
+  /**
+   * Returns the live dataset and its descendants. Throws if the dataset is missing or cannot be
+   * replicated, such as a volume.
+   */
   private List<ZfsPart> liveParts() throws IOException {
     List<ZfsPart> parts = pool.tree(pool.live);
     if (parts.isEmpty()) {
@@ -320,7 +339,10 @@ final class ZfsDriver implements DataDriver {
     return parts;
   }
 
-  /** A host that boots is to mount nothing before the log has spoken. */
+  /**
+   * Sets {@code canmount=noauto}, so that a booting host mounts nothing before the Raft log
+   * confirms where the dataset is live.
+   */
   private void mountByUsAlone(List<ZfsPart> parts) throws IOException {
     for (ZfsPart part : parts) {
       if (part.value("canmount").equals("on")) {

@@ -8,13 +8,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands a host's own properties, such as quotas and the user properties of backup tools, to the
- * dataset that replaces another. Neither a clone nor a received dataset gets them from ZFS.
+ * Copies host-specific properties, such as quotas and the user properties of backup tools, to a
+ * dataset that replaces another. ZFS passes them neither to a clone nor to a received dataset.
  */
 final class ZfsHostProperties {
   private static final Logger log = LoggerFactory.getLogger(ZfsHostProperties.class);
 
-  /** The daemon sets the first itself, and the others belong to an encryption root. */
+  /**
+   * The properties that are not copied. ssyncd sets {@code canmount} itself, and the others belong
+   * to an encryption root.
+   */
   private static final Set<String> SKIPPED = Set.of("canmount", "keylocation", "pbkdf2iters");
 
   private static final Set<String> RESERVATIONS = Set.of("reservation", "refreservation");
@@ -28,13 +31,14 @@ final class ZfsHostProperties {
 
   /**
    * Copies the properties that are set on a dataset and are not replicated. Reservations are moved,
-   * so that the pool does not reserve the space twice. It can be repeated after a crash.
+   * so that the pool does not reserve the space twice. The call can be repeated after a crash.
    */
   void handOver(String from, String to) throws IOException {
     for (String name :
         zfs.look(List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
       if (!ZfsPart.isCarried(name) && !SKIPPED.contains(name) && !name.startsWith("ssyncd:")) {
-        // One command for each, because the value of a user property can have tabs and newlines.
+        // Read each property with its own command, because the value of a user property can contain
+        // tabs and newlines.
         String value = String.join("\n", zfs.look(List.of("get", "-Hpo", "value", name, from)));
         try {
           handOver(name, value, from, to);

@@ -13,9 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replays intent logs. After a crash, the last synchronous writes to a dataset exist only in its
- * log, and OpenZFS replays that only when it mounts the dataset. Until then a snapshot lacks these
- * writes, the dataset counts as unmodified, and a receive or rollback frees the log. Thread-safe.
+ * Replays ZFS intent logs. After a crash, the last synchronous writes to a dataset exist only in
+ * its intent log, which OpenZFS replays only when it mounts the dataset. Until then a snapshot
+ * lacks these writes, the dataset counts as unmodified, and a receive or rollback discards the log.
+ * Thread-safe.
  */
 final class ZfsIntentLogs {
   private static final Logger log = LoggerFactory.getLogger(ZfsIntentLogs.class);
@@ -26,14 +27,17 @@ final class ZfsIntentLogs {
   private final Program mount = new Program(List.of("mount"));
   private final Program umount = new Program(List.of("umount"));
 
-  /** The guids of the datasets that were replayed. A crash of the host also ends this process. */
+  /**
+   * The GUIDs of the datasets whose intent logs were replayed. Memory suffices, because a host
+   * crash also ends this process.
+   */
   private final Set<String> replayed = ConcurrentHashMap.newKeySet();
 
   ZfsIntentLogs(ZfsPool pool) {
     this.pool = pool;
   }
 
-  /** Replays a dataset's log unless this process has done so before. */
+  /** Replays a dataset's intent log unless this process has already done so. */
   void replayOnce(ZfsPart part) throws IOException {
     if (!replayed.contains(part.guid())) {
       replayCopy(part);
@@ -41,9 +45,10 @@ final class ZfsIntentLogs {
   }
 
   /**
-   * Replays the log of a part of the copy. The first mount of an encrypted dataset after a receive
-   * modifies it, even if it is read-only, because OpenZFS then computes its user accounting. Such a
-   * dataset is skipped: it has a log only if an operator mounted it or release 1.0.0 shelved it.
+   * Replays the intent log of a replica dataset, unless it is encrypted. The first mount after a
+   * receive modifies an encrypted dataset, even if read-only, because OpenZFS then computes its
+   * user accounting. An encrypted replica has an intent log only if an operator mounted it or
+   * release 1.0.0 took it offline.
    */
   void replayCopy(ZfsPart part) throws IOException {
     if (!part.isEncrypted()) {
@@ -51,14 +56,18 @@ final class ZfsIntentLogs {
     }
   }
 
-  /** Mounts an unmounted dataset read-only for a moment, in a directory that only root can read. */
+  /**
+   * Replays an unmounted dataset's intent log by briefly mounting it read-only in a directory that
+   * only root can read.
+   */
   void replay(ZfsPart part) throws IOException {
     if (!pool.isOpenZfs() || part.isMounted() || !part.value("type").equals("filesystem")) {
       return;
     }
     Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));
     try {
-      // "zfs mount" and the mount.zfs helper only accept the dataset's own mount point.
+      // Call mount(8) without its helper, because "zfs mount" and mount.zfs accept only the
+      // dataset's own mount point.
       mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
     } catch (DataException e) {
       remove(point);
@@ -77,7 +86,10 @@ final class ZfsIntentLogs {
     replayed.add(part.guid());
   }
 
-  /** Undoes the mounts of a replay that was killed. They would pass for those of a live set. */
+  /**
+   * Removes the temporary mounts of an interrupted replay, which would be mistaken for the mounts
+   * of a live dataset.
+   */
   void unmountLeftovers() throws IOException {
     for (Mount each : pool.mounts.read()) {
       if (MOUNT_POINT.matcher(each.point()).matches() && pool.isOfSet(each.source())) {

@@ -17,13 +17,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes of a copy that take many commands. Each is first written down in the pool itself, by one
- * command, and {@link #finish} carries it out from there: at once, or after a crash.
+ * Performs changes to a ZFS replica that take several commands. One command first records the
+ * intent in the pool. Then {@link #finish} carries the change out, either immediately or after a
+ * crash.
  */
 final class ZfsLayout {
   private static final Logger log = LoggerFactory.getLogger(ZfsLayout.class);
 
-  /** Of a whole copy that was set aside: {@link #LATEST} or {@link #EARLIER}. */
+  /**
+   * The ZFS property that marks a replica which became a preserved copy in its entirety. Its value
+   * is {@link #LATEST} or {@link #EARLIER}.
+   */
   private static final String REPLACED = "ssyncd:replaced";
 
   private static final String LATEST = "latest";
@@ -41,13 +45,18 @@ final class ZfsLayout {
     this.rewinding = pool.copy + ".to-";
   }
 
-  /** Sets the copy aside, and makes a new one that shares all up to a generation with it. */
+  /**
+   * Turns the replica into a preserved copy, and clones a new replica from the given generation.
+   */
   void rewind(GenerationName to, long epoch) throws IOException {
     zfs.run("rename", pool.copy, rewinding + to.snapshot());
     finish(epoch);
   }
 
-  /** Sets the whole copy aside, and marks it as the {@link #predecessor} of the next one. */
+  /**
+   * Turns the entire replica into a preserved copy, and marks it as the most recently replaced
+   * replica.
+   */
   void setCopyAside(long epoch) throws IOException {
     for (String earlier : replacedCopies()) {
       zfs.run("set", REPLACED + "=" + EARLIER, earlier);
@@ -56,7 +65,9 @@ final class ZfsLayout {
     pool.setAside(pool.copy, epoch);
   }
 
-  /** Returns the whole copies that were set aside and have not been dropped. */
+  /**
+   * Returns the former replicas that were preserved in their entirety and have not been dropped.
+   */
   List<String> replacedCopies() throws IOException {
     List<String> replaced = new ArrayList<>();
     for (String name : pool.names()) {
@@ -68,7 +79,10 @@ final class ZfsLayout {
     return replaced;
   }
 
-  /** Returns the parts of the copy that was last set aside as a whole; empty if there is none. */
+  /**
+   * Returns the datasets of the replica that was most recently preserved in its entirety, or an
+   * empty list if there is none.
+   */
   List<ZfsPart> predecessor() throws IOException {
     for (String dataset : replacedCopies()) {
       if (pool.get(REPLACED, dataset).equals(LATEST)) {
@@ -79,9 +93,10 @@ final class ZfsLayout {
   }
 
   /**
-   * Moves the parts of a generation to their places, and others out of the copy.
+   * Renames the datasets of a received generation to their final paths, and moves all other
+   * datasets out of the replica.
    *
-   * @param places by the dataset that holds the part now
+   * @param places maps each dataset's current name to its path in the replica
    */
   void arrange(GenerationName name, Map<String, String> places, long epoch) throws IOException {
     for (Map.Entry<String, String> part : places.entrySet()) {
@@ -111,7 +126,10 @@ final class ZfsLayout {
     }
   }
 
-  /** Promoted, a clone has the snapshots up to its origin, and takes differences to that. */
+  /**
+   * Clones a dataset tree at a generation to form the new replica. Each clone is promoted, so that
+   * it owns the snapshots up to its origin and can receive incremental streams.
+   */
   private void cloneAt(String old, GenerationName at) throws IOException {
     for (ZfsPart part : pool.tree(old)) {
       String clone = pool.copy + part.path();
@@ -133,7 +151,10 @@ final class ZfsLayout {
     }
   }
 
-  /** Leaves in the copy what is at its place, below parents that are. */
+  /**
+   * Moves every dataset out of the replica unless the dataset and all of its ancestors are already
+   * at their final paths.
+   */
   private void moveOut(GenerationName name, long epoch) throws IOException {
     Set<String> staying = new HashSet<>(Set.of(pool.copies));
     Deque<ZfsPart> leaving = new ArrayDeque<>();
@@ -160,7 +181,10 @@ final class ZfsLayout {
     }
   }
 
-  /** A part that the live set has no more waits for retention, unless it has data of its own. */
+  /**
+   * Moves out a child dataset that the live dataset no longer has. Snapshot retention deletes it
+   * later, unless it has local changes and becomes a preserved copy.
+   */
   private void retire(ZfsPart top, long epoch) throws IOException {
     for (ZfsPart part : pool.tree(top.name())) {
       List<String> changes = deletion.changes(part);

@@ -19,8 +19,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What a host has at the mount points of a set, as of the moment when this object was made. OpenZFS
- * mounts over a directory that is not empty, which would hide its files.
+ * Inspects the mount points of a ZFS dataset, using the mount table as of this object's creation.
+ * OpenZFS mounts over a non-empty directory, which would hide the files in it.
  */
 final class ZfsMountPoints {
   private final Dataset set;
@@ -29,10 +29,10 @@ final class ZfsMountPoints {
   private final List<Mount> mounts;
   private final List<Point> points = new ArrayList<>();
 
-  /** Where a part is or would be mounted while the set is live, with links resolved. */
+  /** The path at which a dataset is mounted when it is live, with symbolic links resolved. */
   private record Point(ZfsPart part, Path path) {}
 
-  /** Looks at the copy, or at the live set if there is no copy. */
+  /** Determines the mount points of the replica, or of the live dataset if there is no replica. */
   ZfsMountPoints(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
@@ -57,7 +57,7 @@ final class ZfsMountPoints {
     }
   }
 
-  /** Returns the mount points that have files which belong to no part of the set. */
+  /** Returns the mount points that contain local files which mounting the dataset would hide. */
   List<String> strays() throws IOException {
     List<String> strays = new ArrayList<>();
     for (Point point : exposed()) {
@@ -68,7 +68,7 @@ final class ZfsMountPoints {
     return strays.stream().distinct().toList();
   }
 
-  /** Returns the reasons why the set could not be mounted on this host. */
+  /** Returns the reasons why the dataset could not be mounted on this host. */
   List<String> obstacles() throws IOException {
     List<String> obstacles = new ArrayList<>();
     String above = ZfsPool.parent(pool.live);
@@ -101,7 +101,10 @@ final class ZfsMountPoints {
     return obstacles;
   }
 
-  /** Sets the strays aside. Throws {@link DataException.Reason#REFUSED} if one cannot be moved. */
+  /**
+   * Moves local files at the mount points into preserved copies. Throws with {@link
+   * DataException.Reason#REFUSED} if some cannot be moved.
+   */
   void clear(long epoch) throws IOException {
     List<String> strays = strays();
     List<String> immovable = immovable(strays);
@@ -110,11 +113,16 @@ final class ZfsMountPoints {
     }
     for (String stray : strays) {
       new ZfsAside(pool).keepFiles(stray, epoch);
-      Files.createDirectories(file(Path.of(stray))); // The mount point may be a link to it.
+      Files.createDirectories(
+          file(
+              Path.of(
+                  stray))); // Create the directory again, because the configured mount point may be
+                            // a symbolic link to
+      // it.
     }
   }
 
-  /** Returns the other file systems that are mounted on directories of the live set. */
+  /** Returns the mount points of other file systems inside the live dataset. */
   List<String> unreplicated() {
     Set<String> own =
         mounts.stream()
@@ -131,7 +139,10 @@ final class ZfsMountPoints {
         .toList();
   }
 
-  /** Returns the points that lie in the host's own file systems and where no part is mounted. */
+  /**
+   * Returns the mount points that are directories of the host's own file systems and have no
+   * dataset mounted on them yet.
+   */
   private List<Point> exposed() {
     List<Path> mounted =
         mounts.stream()
@@ -166,7 +177,10 @@ final class ZfsMountPoints {
     return reasons;
   }
 
-  /** Packages and earlier mounts leave empty directories, which are not worth a warning. */
+  /**
+   * Returns whether a directory tree contains any file. Empty directories do not count, because
+   * packages and earlier mounts leave them behind.
+   */
   private boolean hasFiles(Point point, Path path, Path file) throws IOException {
     if (!Files.isDirectory(file, NOFOLLOW_LINKS)) {
       return Files.exists(file, NOFOLLOW_LINKS);
@@ -186,7 +200,10 @@ final class ZfsMountPoints {
     }
   }
 
-  /** A child counts as lying at its path below the set, wherever it is mounted. */
+  /**
+   * Returns whether the configuration lists a path as unreplicated. Paths in a child dataset are
+   * matched by the child's ZFS name, wherever it is mounted.
+   */
   private boolean isKnownUnreplicated(Point point, Path path) {
     return path.startsWith(point.path())
         && set.isKnownUnreplicated("", point.part().path() + "/" + point.path().relativize(path));
@@ -196,7 +213,10 @@ final class ZfsMountPoints {
     return pool.mounts.file(path.toString());
   }
 
-  /** A mount follows links, and the mount table has the result. */
+  /**
+   * Resolves the symbolic links in a path that need not exist, because the mount table contains
+   * resolved paths.
+   */
   private static Path real(Path path) throws IOException {
     Path parent = path.getParent();
     return Files.exists(path) || parent == null

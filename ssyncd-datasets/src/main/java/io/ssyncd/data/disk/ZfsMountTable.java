@@ -8,21 +8,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The mounts and files that the {@code zfs} program sees.
+ * The mount table and files as the {@code zfs} command sees them.
  *
- * @param process the directory in {@code /proc} of a process in its mount namespace
+ * @param process the {@code /proc} directory of a process in the same mount namespace as that
+ *     command
  */
 record ZfsMountTable(Path process) {
   static final ZfsMountTable OWN = new ZfsMountTable(Path.of("/proc/self"));
 
   /**
-   * A line of the table.
+   * One line of the mount table.
    *
-   * @param parent the id of the mount that this one covers a directory of
+   * @param parent the ID of the parent mount
    * @param source for ZFS, the name of the dataset or snapshot
    */
   record Mount(String id, String parent, String point, String source) {
-    /** Returns whether this mounts the dataset, one below it, or a snapshot of either. */
+    /**
+     * Returns whether the mount's source is the given dataset, a descendant, or a snapshot of
+     * either.
+     */
     boolean isOf(String dataset) {
       return source.equals(dataset)
           || source.startsWith(dataset + "/")
@@ -35,7 +39,10 @@ record ZfsMountTable(Path process) {
     return text().lines().map(ZfsMountTable::parse).toList();
   }
 
-  /** Returns an overlay that writes into the dataset or one below it. It prevents no unmount. */
+  /**
+   * Returns an overlay mount that writes into the dataset or a descendant, if any. Such an overlay
+   * does not make the unmount fail, so it must be detected separately.
+   */
   Optional<String> overlayOn(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.isOf(dataset)).toList();
     for (KernelUsers.User overlay : KernelUsers.overlays(text())) {
@@ -51,7 +58,10 @@ record ZfsMountTable(Path process) {
     return new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
   }
 
-  /** Returns where this process finds an absolute path of that namespace. */
+  /**
+   * Translates an absolute path in the mount namespace of the {@code zfs} command into a path that
+   * this process can access.
+   */
   Path file(String path) {
     return equals(OWN) ? Path.of(path) : Path.of(process + "/root", path);
   }

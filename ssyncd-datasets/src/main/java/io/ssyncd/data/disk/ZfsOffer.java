@@ -13,15 +13,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** A generation in this host's pool. Nothing that is asked for becomes a name in a command. */
+/**
+ * Offers a generation in this host's ZFS pool. Names from a remote request are never passed to a
+ * command.
+ */
 final class ZfsOffer implements Offer {
-  /** Among a part's properties: its copy must not lie on the disk in plain text. */
+  /**
+   * The offered property that marks a dataset as encrypted, so that the receiver must not store it
+   * unencrypted.
+   */
   static final String ENCRYPTED = "encrypted";
 
   private static final Pattern TOKEN = Pattern.compile("[0-9][0-9a-f-]+");
   private static final Pattern TARGET = Pattern.compile("\\s*toguid = 0x([0-9a-f]{1,16})");
 
-  /** Of streams that are never begun here; with the first, ZFS goes by the name, not the guid. */
+  /**
+   * Matches the resume token flags of saved and raw streams, which ssyncd never sends. For a saved
+   * stream, ZFS selects the dataset by name instead of by GUID.
+   */
   private static final Pattern OTHER_KIND = Pattern.compile("\\s*(savedok|rawok)\\b.*");
 
   private final ZfsPool pool;
@@ -74,7 +83,10 @@ final class ZfsOffer implements Offer {
                             + " offered"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
-      send.add("-L"); // a copy whose large records were split could not send differences back
+      send.add(
+          "-L"); // Send large blocks intact, because a replica with split blocks could not send
+                 // incremental
+      // streams back.
     }
     if (!request.base().isEmpty()) {
       Mark base =
@@ -92,7 +104,10 @@ final class ZfsOffer implements Offer {
     return send;
   }
 
-  /** A token can name any snapshot of the pool; by its guid, the name in it is a hint. */
+  /**
+   * Returns the arguments to resume a send, after validating the token. A token can refer to any
+   * snapshot in the pool, so its GUID is checked; the name in the token is only a hint.
+   */
   private List<String> resume(String token) throws IOException {
     List<String> contents;
     try {

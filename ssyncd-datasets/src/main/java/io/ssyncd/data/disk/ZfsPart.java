@@ -9,12 +9,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A ZFS dataset, as it was listed.
+ * One ZFS dataset, as the {@code zfs} command listed it.
  *
- * @param path below the top of its tree: empty, or such as {@code /a/deep}
- * @param values of properties, but those that have none
- * @param own the properties that it does not inherit
- * @param snapshots oldest first, those of others too
+ * @param path the path below the top dataset: empty, or such as {@code /a/deep}
+ * @param values the values of the properties that have one
+ * @param own the names of the properties that are not inherited
+ * @param snapshots all snapshots, including those of other tools, oldest first
  */
 record ZfsPart(
     String name,
@@ -24,7 +24,10 @@ record ZfsPart(
     Set<String> own,
     List<Mark> snapshots,
     List<Mark> bookmarks) {
-  /** What decides where and how programs see the files: a copy has it like its original. */
+  /**
+   * The properties that are replicated, because they determine where and how applications see the
+   * files.
+   */
   static final List<String> CARRIED =
       List.of(
           "mountpoint",
@@ -37,18 +40,21 @@ record ZfsPart(
           "devices",
           "xattr");
 
-  /** More of them, which OpenZFS alone has. */
+  /** Further replicated properties, which only OpenZFS supports. */
   static final List<String> CARRIED_BY_OPENZFS = List.of("acltype", "relatime");
 
   /**
-   * A snapshot or bookmark.
+   * A ZFS snapshot or bookmark.
    *
-   * @param name in full, such as {@code tank/www@ssyncd-7-812}
-   * @param place where its dataset belongs in this generation, see {@link ZfsLayout}
+   * @param name the full name, such as {@code tank/www@ssyncd-7-812}
+   * @param place the path of its dataset in this generation; see {@link ZfsLayout}
    * @param held whether it has a {@code zfs hold}
    */
   record Mark(String name, String guid, long transaction, @Nullable String place, boolean held) {
-    /** Empty for those of others. */
+    /**
+     * Returns the generation of this snapshot or bookmark, or an empty result if another tool
+     * created it.
+     */
     Optional<GenerationName> generation() {
       return GenerationName.ofSnapshot(
           name.substring(Math.max(name.indexOf('@'), name.indexOf('#')) + 1));
@@ -88,7 +94,10 @@ record ZfsPart(
     return value("mountpoint").startsWith("/") && !value("canmount").equals("off");
   }
 
-  /** The properties of its copy, which nobody but the daemon mounts. */
+  /**
+   * Returns the properties to set on this dataset's replica. Automatic mounting is disabled,
+   * because only ssyncd may mount a replica.
+   */
   Map<String, String> carried() {
     Map<String, String> carried = new TreeMap<>(values);
     carried.keySet().removeIf(each -> !own.contains(each) || !isCarried(each));

@@ -21,30 +21,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The places of a set in its pool, and what is there.
+ * Names and queries the ZFS datasets that belong to one replicated dataset:
  *
- * <pre>
- * COPIES/www                    the copy
- * COPIES/www.incoming/GUID      parts that are not at their place yet
- * COPIES/www.to-ssyncd-7-812    the copy, while it is rewound
- * COPIES/www.lost-7             set aside
- * COPIES/www.gone-7             a part that the live set has no more
- * </pre>
+ * <ul>
+ *   <li>{@code COPIES/www}: the replica
+ *   <li>{@code COPIES/www.incoming/GUID}: received datasets that are not yet at their final path
+ *   <li>{@code COPIES/www.to-ssyncd-7-812}: the replica while it is being rewound
+ *   <li>{@code COPIES/www.lost-7}: a preserved copy
+ *   <li>{@code COPIES/www.gone-7}: a child that was removed from the live dataset
+ * </ul>
  */
 final class ZfsPool {
-  /** Of a snapshot: {@link Mark#place}, with a dot before it. */
+  /** The snapshot property that stores {@link Mark#place}, prefixed with a dot. */
   static final String PLACE = "ssyncd:place";
 
-  /** Of {@link #incoming}: the generation of which all parts have come. */
+  /** The property of the {@link #incoming} dataset that names a completely received generation. */
   static final String COMPLETE = "ssyncd:complete";
 
   /** The name of a snapshot that exists only for a comparison. No listing includes it. */
   static final String PROBE = "ssyncd-probe";
 
-  /** The length of a stream that has only a begin and an end record. */
+  /** The size of a ZFS send stream that has only a begin and an end record. */
   private static final long EMPTY_STREAM = 624;
 
-  /** Fewer written bytes than this may be ZFS's own bookkeeping. */
+  /**
+   * A {@code written} value up to this size may be only ZFS's own bookkeeping rather than a real
+   * change.
+   */
   private static final long SURELY_CHANGED = 1 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(ZfsPool.class);
@@ -74,7 +77,10 @@ final class ZfsPool {
     return dataset.replaceFirst("/[^/]*$", "");
   }
 
-  /** Returns whether a dataset belongs to the live set, its copy or what it has set aside. */
+  /**
+   * Returns whether a ZFS dataset belongs to the live dataset, its replica or one of its preserved
+   * copies.
+   */
   boolean isOfSet(String dataset) {
     return (dataset + "/").startsWith(live + "/")
         || (dataset + "/").startsWith(copy + "/")
@@ -85,7 +91,10 @@ final class ZfsPool {
     return live.substring(0, live.indexOf('/'));
   }
 
-  /** Whether it has bookmarks, resumes streams and counts what is written; zfs-fuse does not. */
+  /**
+   * Returns whether the pool supports bookmarks, resumable streams and the {@code written}
+   * property. zfs-fuse does not.
+   */
   boolean isOpenZfs() throws IOException {
     Boolean known = openZfs;
     if (known == null) {
@@ -99,17 +108,20 @@ final class ZfsPool {
     return listing("get", "-Hp", "-o", "value", property, of).get(0);
   }
 
-  /** What a command prints that changes nothing, or has printed in this step. */
+  /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
   List<String> listing(String... command) throws IOException {
     return zfs.listings.of(List.of(command), zfs::look);
   }
 
-  /** Before what would destroy the snapshots of others, had they come since the last listing. */
+  /**
+   * Discards the cached listings. Call this before a destructive command, because another tool may
+   * have taken snapshots since the last listing.
+   */
   void listAnew() {
     zfs.listings.forget();
   }
 
-  /** Null if there is no such dataset. */
+  /** Returns a dataset's GUID, or null if the dataset does not exist. */
   @Nullable String guid(String dataset) throws IOException {
     return listed(List.of("get", "-Hp", "-o", "value", "guid", dataset)).stream()
         .findAny()
@@ -120,7 +132,7 @@ final class ZfsPool {
     return guid(dataset) != null;
   }
 
-  /** What is right below {@link #copies}. */
+  /** Returns the names of the direct children of {@link #copies}. */
   List<String> names() throws IOException {
     return listed(List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
         .stream()
@@ -133,7 +145,10 @@ final class ZfsPool {
     zfs.run("rename", dataset, copies + "/" + aside.lost(epoch, takenNames()));
   }
 
-  /** Returns {@link #names} and the names of the snapshots that {@link ZfsAside} keeps. */
+  /**
+   * Returns the names that a new preserved copy must not use: the children of {@link #copies}, and
+   * the preserved snapshots.
+   */
   List<String> takenNames() throws IOException {
     Stream<String> snapshots =
         set().stream()
@@ -143,7 +158,7 @@ final class ZfsPool {
     return Stream.concat(names().stream(), snapshots).distinct().toList();
   }
 
-  /** Returns the parts of the copy, or of the live set if there is no copy. */
+  /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
   List<ZfsPart> set() throws IOException {
     List<ZfsPart> parts = tree(copy);
     return parts.isEmpty() ? tree(live) : parts;
@@ -159,7 +174,10 @@ final class ZfsPool {
     return Long.parseLong(get("written" + since.substring(since.indexOf('@')), of));
   }
 
-  /** Returns about how many bytes two snapshots differ by; 0 only if they are the same. */
+  /**
+   * Returns the approximate number of bytes by which two snapshots differ; 0 only if they are
+   * identical.
+   */
   long difference(String older, String newer) throws IOException {
     List<String> send = new ArrayList<>(List.of("send", "-i", older, newer));
     if (isOpenZfs()) {
@@ -167,12 +185,15 @@ final class ZfsPool {
       if (written == 0 || written > SURELY_CHANGED) {
         return written;
       }
-      send.add(1, "-L"); // OpenZFS 2.3 requires it once large_microzap is active.
+      send.add(1, "-L"); // OpenZFS 2.3 requires -L once the feature large_microzap is active.
     }
     return zfs.copy(send, OutputStream.nullOutputStream()) - EMPTY_STREAM;
   }
 
-  /** A dataset and all below it, parents first; empty if there is none. */
+  /**
+   * Returns a dataset and its descendants, parents first. The list is empty if the dataset does not
+   * exist.
+   */
   List<ZfsPart> tree(String top) throws IOException {
     List<String> get =
         new ArrayList<>(List.of("get", "-Hpr", "guid,createtxg,userrefs," + PLACE, top));
@@ -215,7 +236,9 @@ final class ZfsPool {
     }
   }
 
-  /** Of lines with name, property, value and source. */
+  /**
+   * Parses the output of {@code zfs get}, whose lines contain the name, property, value and source.
+   */
   private static SortedMap<String, Properties> properties(List<String> lines) {
     SortedMap<String, Properties> all = new TreeMap<>();
     for (String line : lines) {
@@ -251,7 +274,10 @@ final class ZfsPool {
     return marks;
   }
 
-  /** Nothing, if the dataset that the command ends with is not there. */
+  /**
+   * Returns a command's cached output, or an empty list if the dataset in its last argument does
+   * not exist.
+   */
   private List<String> listed(List<String> command) throws IOException {
     return zfs.listings.of(command, this::lookIfThere);
   }

@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Destroys generations of a set, with the bookmarks and deleted parts that nobody needs then. */
+/**
+ * Destroys old generations of a ZFS dataset, together with the bookmarks and removed child datasets
+ * that are no longer needed.
+ */
 final class ZfsPruning {
   private static final Logger log = LoggerFactory.getLogger(ZfsPruning.class);
 
@@ -25,13 +28,16 @@ final class ZfsPruning {
   private final List<Snapshot> held;
   private final @Nullable Duplicate duplicate;
 
-  /** Snapshots that have clones, such as what was set aside. */
+  /** The snapshots that have clones, such as preserved copies. */
   private final Set<String> origins;
 
-  /** A snapshot of the live set that was found to equal its base. */
+  /** A snapshot of the live dataset that was found to equal its base. */
   record Duplicate(GenerationName name, GenerationName base) {}
 
-  /** The caller has just discarded the pool's listings, so that all proofs use fresh ones. */
+  /**
+   * Creates a pruning run. The caller must have just invalidated the pool's cached listings, so
+   * that all deletion proofs use current data.
+   */
   ZfsPruning(ZfsPool pool, List<Snapshot> held, @Nullable Duplicate duplicate) throws IOException {
     this.pool = pool;
     this.tree = pool.set();
@@ -51,7 +57,8 @@ final class ZfsPruning {
     List<GenerationName> oldestFirst = new ArrayList<>(generations(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
-      // Also what only some parts have, of a pull that a later one has overtaken.
+      // Also prune generations that only some child datasets have, because a later pull superseded
+      // their incomplete transfer.
       if (gone.contains(name) || (!kept.contains(name) && name.number() < newest)) {
         DeletionProof proof = proof(name);
         if (proof.holds()) {
@@ -92,14 +99,20 @@ final class ZfsPruning {
         : superseded(name);
   }
 
-  /** The proof for a generation that the top part does not have. */
+  /**
+   * Returns the deletion proof for a generation that only child datasets have, but not the top
+   * dataset.
+   */
   private DeletionProof superseded(GenerationName name) {
     List<Snapshot> line = new ArrayList<>(List.of(new Snapshot(name, "", 0)));
     line.addAll(held);
     return DeletionProof.superseded(name, line);
   }
 
-  /** Destroys a part that the live set has no more, or sets it aside if it has other data. */
+  /**
+   * Destroys a child that was removed from the live dataset. If the child has unreplicated data, it
+   * becomes a preserved copy instead.
+   */
   private void destroyDeleted(List<ZfsPart> parts) throws IOException {
     String top = parts.get(0).name();
     GenerationName last =
@@ -120,7 +133,9 @@ final class ZfsPruning {
     }
   }
 
-  /** Whether these came as copies, and nobody else keeps snapshots of them. */
+  /**
+   * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
+   */
   static boolean isAllOurs(List<ZfsPart> parts) {
     return parts.stream()
         .allMatch(part -> !part.ours().isEmpty() && part.ours().equals(part.snapshots()));
@@ -140,7 +155,10 @@ final class ZfsPruning {
       }
     }
     List<String> done = new ArrayList<>();
-    for (ZfsPart part : tree) { // zfs-fuse does not descend from a snapshot that is not there
+    for (ZfsPart part :
+        tree) { // Destroy each subtree separately, because zfs-fuse does not recurse from a dataset
+                // that lacks
+      // the snapshot.
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
         destroyUnlessHeld(part.at(name), proof);
         done.add(part.name() + "/");
@@ -148,7 +166,10 @@ final class ZfsPruning {
     }
   }
 
-  /** What a backup program or a running stream holds goes another time, and keeps nothing else. */
+  /**
+   * Destroys a snapshot or dataset recursively. If a backup tool or a running transfer holds it, it
+   * is skipped until a later run.
+   */
   private void destroyUnlessHeld(String what, DeletionProof proof) throws IOException {
     try {
       pool.zfs.destroy(proof, "destroy", "-r", what);

@@ -28,18 +28,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings a copy to one generation. Parts are found by guid and take their difference wherever they
- * are; new ones come beside the copy; the top part comes last; only then is anything moved. So the
- * generation before stays whole until this one is.
+ * Updates a ZFS replica to one generation. Existing datasets are matched by GUID and updated in
+ * place, new ones are received next to the replica, and the top dataset is received last. Datasets
+ * are renamed only afterwards, so the previous generation stays complete until the new one is.
  */
 final class ZfsPull {
   private static final Logger log = LoggerFactory.getLogger(ZfsPull.class);
   private static final Pattern PATH = Pattern.compile("(/[A-Za-z0-9_.: -]+)*");
 
-  /** How often a pull is tried if a snapshot of another tool hits the end of a stream. */
+  /**
+   * The maximum number of attempts if another tool keeps taking a snapshot just as a stream ends.
+   */
   private static final int MAX_ATTEMPTS = 4;
 
-  /** With so many whole copies set aside, no full copy replaces an incremental transfer. */
+  /**
+   * Once this many former replicas are preserved, a failing incremental transfer is no longer
+   * replaced by a full copy.
+   */
   private static final int MAX_REPLACED_COPIES = 2;
 
   private final ZfsPool pool;
@@ -52,12 +57,19 @@ final class ZfsPull {
   private final long epoch;
 
   /**
-   * Datasets that once had large records take no difference from one that never saw any, as on the
-   * way back after the large files were deleted.
+   * The datasets that need a full transfer. A dataset that once had large blocks rejects
+   * incremental streams from one that never had any, such as on failback after the large files were
+   * deleted.
    */
   private final Set<String> unfit = ConcurrentHashMap.newKeySet();
 
-  /** Which dataset takes a part, and which snapshot that ends with; none if it is new. */
+  /**
+   * The planned transfer of one offered dataset.
+   *
+   * @param into the name of the receiving dataset
+   * @param target the existing receiving dataset; null if it is new
+   * @param base the GUID of the incremental base snapshot; empty for a full transfer
+   */
   private record Transfer(Offer.Part part, String into, @Nullable ZfsPart target, String base) {}
 
   ZfsPull(ZfsPool pool, GenerationName name, Offer from, long epoch) {
@@ -111,9 +123,15 @@ final class ZfsPull {
     }
   }
 
-  /** Destroys new parts and half streams, of generations that never became whole here. */
+  /**
+   * Destroys the new datasets and partial streams of generations whose transfer never completed.
+   */
   static void dropPartial(ZfsPool pool, long epoch) throws IOException {
-    new ZfsLayout(pool).finish(epoch); // Until then, incoming can hold parts of the copy.
+    new ZfsLayout(pool)
+        .finish(
+            epoch); // Pending renames must finish first, because until then the incoming dataset
+                    // can contain parts
+    // of the replica.
     ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsPart part : interrupted(pool)) {
       deletion.abortReceive(part);
@@ -138,7 +156,11 @@ final class ZfsPull {
       try {
         Offer.Request rest = new Offer.Request("", "", part.value("receive_resume_token"));
         new ZfsReceive(pool, from, rest).update(part);
-      } catch (DataException e) { // of either zfs; after a broken connection it is resumed again
+      } catch (
+          DataException
+              e) { // Restart only if zfs send or zfs receive failed. After a broken connection, the
+                   // transfer is
+        // resumed again.
         log.warn(
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
             part.name(),
@@ -202,7 +224,10 @@ final class ZfsPull {
     }
   }
 
-  /** Otherwise a recurring failure would fill the pool with one full copy after another. */
+  /**
+   * Throws if too many former replicas are preserved, because a recurring failure would otherwise
+   * fill the pool with full copies.
+   */
   private void limitReplacedCopies() throws IOException {
     List<String> replaced = layout.replacedCopies();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
@@ -215,9 +240,9 @@ final class ZfsPull {
   }
 
   /**
-   * Gives each new dataset the host's own properties of the one that it replaces.
+   * Copies the host-specific properties of each replaced dataset to its newly received replacement.
    *
-   * @param places the paths in the set, by the dataset that holds the part now
+   * @param places maps each dataset's current name to its path in the replica
    */
   private void handOverProperties(List<ZfsPart> old, Map<String, String> places)
       throws IOException {
@@ -232,7 +257,10 @@ final class ZfsPull {
     }
   }
 
-  /** If the other member has lost our newest generation, an earlier one still saves a full copy. */
+  /**
+   * Returns the replica's datasets, after rewinding them to the newest generation that the sender
+   * also has. This avoids a full copy if the sender has lost the replica's newest generation.
+   */
   private List<ZfsPart> rewoundCopy() throws IOException {
     List<ZfsPart> copy = pool.tree(pool.copy);
     Optional<Mark> common = copy.isEmpty() ? Optional.empty() : common(copy.get(0), offered.get(0));
@@ -269,7 +297,10 @@ final class ZfsPull {
         .reduce((older, newer) -> newer);
   }
 
-  /** After a failure no more is begun; none runs when this returns. */
+  /**
+   * Runs transfers in parallel. No further transfer starts after a failure, and none is running
+   * when this method returns.
+   */
   private void receiveAtOnce(List<Transfer> transfers) throws IOException {
     List<IOException> failures = new CopyOnWriteArrayList<>();
     ExecutorService threads =
@@ -322,7 +353,10 @@ final class ZfsPull {
     }
   }
 
-  /** First what keeps a mount point from being mounted. */
+  /**
+   * Applies the replicated properties. Sets {@code canmount} first, so that setting a mount point
+   * does not mount the dataset.
+   */
   private void setProperties(ZfsPart part, Map<String, String> wanted) throws IOException {
     String canMount = "off".equals(wanted.get("canmount")) ? "off" : "noauto";
     if (!part.value("canmount").equals(canMount)) {

@@ -13,10 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives one stream. ZFS rejects an incremental stream at its end if the target got a snapshot
- * meanwhile, as from a recursive snapshot of the pool, and {@code receive -F} would destroy changes
- * unseen. So the last byte is withheld until such snapshots are destroyed, each with the proof that
- * it equals the generation before it.
+ * Receives one ZFS stream. ZFS rejects an incremental stream at its end if the target got a new
+ * snapshot meanwhile, such as a recursive snapshot of the pool. {@code receive -F} would silently
+ * destroy changes, so it is not used. Instead, the last byte is delayed until such snapshots have
+ * been proven equal to the previous generation and destroyed.
  */
 final class ZfsReceive {
   private static final Logger log = LoggerFactory.getLogger(ZfsReceive.class);
@@ -25,13 +25,21 @@ final class ZfsReceive {
   private final Offer from;
   private final Offer.Request request;
 
-  /** The snapshots of the target when the last byte was released; null before that. */
+  /**
+   * The target's snapshots at the moment when the stream's last byte was written; null before that.
+   */
   private @Nullable List<String> atEnd;
 
-  /** Why a snapshot that is in the way was kept; null if none was. */
+  /**
+   * The reason why a snapshot that blocks the transfer could not be destroyed; null if there is
+   * none.
+   */
   private @Nullable String obstacle;
 
-  /** A snapshot was taken after the last check. A retry helps, and a full copy is not needed. */
+  /**
+   * Thrown if another tool took a snapshot just before the stream ended. A retry suffices; no full
+   * copy is needed.
+   */
   static final class SnapshotRace extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -48,18 +56,22 @@ final class ZfsReceive {
     this.request = request;
   }
 
-  /** Receives a full stream. A recursive snapshot skips a dataset that is still incomplete. */
+  /**
+   * Receives a full stream. Other tools cannot interfere, because a recursive snapshot skips a
+   * dataset that is still incomplete.
+   */
   void create(String dataset) throws IOException {
     pool.zfs.feed(command(dataset), to -> from.send(request, to));
   }
 
-  /** Receives an incremental stream, or the rest of an interrupted stream of either kind. */
+  /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
   void update(ZfsPart target) throws IOException {
     if (target.ours().isEmpty()) {
       create(target.name());
       return;
     }
-    // If the log has writes, ZFS then refuses the stream instead of freeing them.
+    // Replay the intent log first. If it contains writes, ZFS then rejects the stream instead of
+    // discarding them.
     pool.intentLogs.replayOnce(target);
     try {
       pool.zfs.feed(
@@ -88,7 +100,10 @@ final class ZfsReceive {
     }
   }
 
-  /** Goes from the newest back to the one that the stream began at. ZFS keeps that as an origin. */
+  /**
+   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
+   * snapshot at which the receive began, because ZFS uses that one as a clone origin.
+   */
   private void destroyNewSnapshots(ZfsPart target) throws IOException {
     List<Mark> earlier = request.token().isEmpty() ? target.snapshots() : target.ours();
     Set<String> known = earlier.stream().map(Mark::name).collect(Collectors.toSet());

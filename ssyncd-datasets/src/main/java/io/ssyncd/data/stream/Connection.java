@@ -11,19 +11,24 @@ import java.time.Duration;
 import javax.net.ssl.SSLSocket;
 
 /**
- * One question after the other, each with its answer.
+ * A connection on the dataset port, which carries one request and its response at a time.
  *
  * <pre>
  * question: length i32 | bytes
  * answer:   chunk* | (-1 i32, length of all i64  or  -2 i32, refused u8, text)
  * chunk:    length i32 up to 64 KiB | bytes; an empty one says "still at it"
  * </pre>
+ *
+ * An empty chunk is a keep-alive.
  */
 final class Connection {
-  /** How long a member may be silent that has only to answer, or to say that it is at it. */
+  /**
+   * The read timeout for the handshake and for short requests. A busy server sends keep-alives
+   * within this time.
+   */
   static final Duration PROMPT = Duration.ofSeconds(5);
 
-  /** How long a stream, or a connection between two questions, may be. */
+  /** The maximum time without data during a transfer stream or between two requests. */
   static final Duration SILENCE = Duration.ofSeconds(60);
 
   private static final int CHUNK = 64 * 1024;
@@ -36,7 +41,7 @@ final class Connection {
   private final String member;
   private volatile long movedNanos = System.nanoTime();
 
-  /** Takes the chunks of an answer. */
+  /** Receives the chunks of a response. */
   interface Chunks {
     void take(byte[] bytes, int length) throws IOException;
   }
@@ -50,12 +55,15 @@ final class Connection {
     this.member = member;
   }
 
-  /** Who is at the other end. */
+  /** Returns the name of the member at the other end. */
   String member() {
     return member;
   }
 
-  /** Closing this ends the connection at once; closing its TLS would wait for a writer. */
+  /**
+   * Returns the underlying TCP socket. Closing it aborts the connection immediately, whereas
+   * closing the TLS socket would wait for a blocked writer.
+   */
   Socket plain() {
     return plain;
   }
@@ -86,7 +94,7 @@ final class Connection {
     movedNanos = System.nanoTime();
   }
 
-  /** Answers until the other end leaves, which is an {@link java.io.EOFException}. */
+  /** Serves requests until the peer disconnects, which causes an {@link java.io.EOFException}. */
   void serve(StreamServer.Answers answers) throws IOException {
     plain.setSoTimeout((int) SILENCE.toMillis());
     while (true) {

@@ -18,11 +18,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Mutual TLS 1.3 by this member's files, which are read again once they change. Thread-safe. */
+/**
+ * Sets up mutual TLS 1.3 with this member's certificate files, and reloads the files when they
+ * change. Thread-safe.
+ */
 public final class MemberTls {
   private static final Logger log = LoggerFactory.getLogger(MemberTls.class);
 
-  /** Without Java's second compiler, which the daemon does without, ChaCha20 is the faster. */
+  /**
+   * ChaCha20 is preferred, because it is faster than AES without the C2 JIT compiler, which the
+   * daemon disables.
+   */
   private static final String[] CIPHERS = {
     "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
   };
@@ -32,7 +38,7 @@ public final class MemberTls {
   private String fingerprint = "";
   private @Nullable SSLContext context;
 
-  /** Reads nothing yet. */
+  /** Creates the TLS setup. The files are first read at the first handshake. */
   public MemberTls(TlsFiles files, MemberName self) {
     this.files = files;
     this.self = self;
@@ -61,7 +67,9 @@ public final class MemberTls {
     socket.startHandshake();
     try {
       X509Certificate shown = (X509Certificate) socket.getSession().getPeerCertificates()[0];
-      shown.checkValidity(); // a session that is resumed has not
+      shown
+          .checkValidity(); // Check the expiry explicitly, because resuming a TLS session skips
+                            // certificate validation.
       MemberName peer = MemberName.of(shown);
       if (!peer.cluster().equals(self.cluster())) {
         throw new IOException(peer + " belongs to another cluster");
@@ -93,7 +101,10 @@ public final class MemberTls {
 
   private SSLContext load() throws CredentialsException, GeneralSecurityException, IOException {
     Credentials credentials = Credentials.load(files, self);
-    KeyStore store = KeyStore.getInstance("JKS"); // in memory alone; PKCS12 would take a second
+    KeyStore store =
+        KeyStore.getInstance(
+            "JKS"); // The key store exists only in memory. JKS is used because PKCS12 would take
+                    // about a second.
     store.load(null, null);
     store.setKeyEntry(
         "member",

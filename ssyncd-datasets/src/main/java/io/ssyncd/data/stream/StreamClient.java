@@ -15,9 +15,12 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 
-/** Asks one other balancer, on as many connections as threads ask at once. Thread-safe. */
+/**
+ * Sends dataset requests to one other balancer, with one connection for each concurrent request.
+ * Thread-safe.
+ */
 public final class StreamClient implements AutoCloseable {
-  /** What a failover waits for a host that is dead. */
+  /** The connect timeout, which limits how long a failover waits for a dead host. */
   private static final int CONNECT_MS = 1_000;
 
   private static final int MOST_ANSWER = 8 << 20;
@@ -30,7 +33,11 @@ public final class StreamClient implements AutoCloseable {
   private final Deque<Connection> idle = new ConcurrentLinkedDeque<>();
   private volatile boolean closed;
 
-  /** Connects when it first asks, {@code from} an address that the other knows this member by. */
+  /**
+   * Creates a client that connects on the first request.
+   *
+   * @param from the local address to bind, by which the other member recognises this one
+   */
   public StreamClient(String member, InetSocketAddress from, InetSocketAddress to, MemberTls tls) {
     this.member = member;
     this.from = from;
@@ -38,7 +45,10 @@ public final class StreamClient implements AutoCloseable {
     this.tls = tls;
   }
 
-  /** For an answer that fits into memory. */
+  /**
+   * Sends a request and returns the complete response, which must be small enough to buffer in
+   * memory.
+   */
   public byte[] ask(byte[] question) throws IOException {
     ByteArrayOutputStream answer = new ByteArrayOutputStream();
     exchange(
@@ -53,7 +63,10 @@ public final class StreamClient implements AutoCloseable {
     return answer.toByteArray();
   }
 
-  /** For an answer of any length; returns only if it is whole. */
+  /**
+   * Sends a request and copies a response of any length to a stream. Returns normally only if the
+   * response is complete.
+   */
   public void stream(byte[] question, Throttle throttle, OutputStream into, LongAdder counted)
       throws IOException {
     throttle.streams.acquireUninterruptibly();
@@ -119,7 +132,7 @@ public final class StreamClient implements AutoCloseable {
     StreamServer.end(socket);
   }
 
-  /** Whoever still asks fails at once. */
+  /** Closes all connections. Requests in progress fail immediately. */
   @Override
   public void close() {
     closed = true;

@@ -17,11 +17,14 @@ import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers other balancers. Thread-safe. */
+/** Serves dataset requests from other balancers. Thread-safe. */
 public final class StreamServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StreamServer.class);
 
-  /** All that one member can need; so no host takes the places of another. */
+  /**
+   * The most connections that one member can need. The limit prevents one host from using up the
+   * connections of the others.
+   */
   private static final int MOST_OF_A_HOST = Dataset.MOST_SETS * (DataConfig.MOST_STREAMS + 1);
 
   private static final int MOST = 1024;
@@ -31,24 +34,24 @@ public final class StreamServer implements AutoCloseable {
   private final Predicate<InetAddress> allowed;
   private final Answers answers;
 
-  /** Each with whether it has stood still for too long. */
+  /** Maps each open socket to a check of whether it has been idle for too long. */
   private final Map<Socket, BooleanSupplier> open = new ConcurrentHashMap<>();
 
-  /** Called by many threads at once. */
+  /** Handles requests. Many threads call it concurrently. */
   public interface Answers {
     /**
-     * Answers; the text of a failure is told to who asks.
+     * Handles one request. The message of an {@link IOException} is sent to the client.
      *
-     * @param member whom the certificate names
-     * @param to its {@code flush} tells that the answer is still being worked at
+     * @param member the member named in the client's certificate
+     * @param to the response stream; its {@code flush} sends a keep-alive
      */
     void answer(String member, byte[] question, OutputStream to) throws IOException;
   }
 
   /**
-   * Listens.
+   * Binds the port and starts accepting connections.
    *
-   * @param allowed who gets as far as a handshake
+   * @param allowed selects the addresses that may start a TLS handshake
    */
   public StreamServer(
       InetSocketAddress at, MemberTls tls, Predicate<InetAddress> allowed, Answers answers)
@@ -66,22 +69,25 @@ public final class StreamServer implements AutoCloseable {
     Threads.startDaemon("data-port", this::accept);
   }
 
-  /** Where it listens. */
+  /** Returns the port on which the server listens. */
   public int port() {
     return listener.getLocalPort();
   }
 
-  /** Whether it has stopped listening, also by a failure. */
+  /** Returns whether the server has stopped listening, because it was closed or has failed. */
   public boolean isClosed() {
     return listener.isClosed();
   }
 
-  /** Whether nobody is connected. */
+  /** Returns whether no client is connected. */
   public boolean isIdle() {
     return open.isEmpty();
   }
 
-  /** Ends connections that stand still, for writes have no timeout. To be called now and then. */
+  /**
+   * Closes connections that have been idle for too long. Call this periodically, because socket
+   * writes have no timeout.
+   */
   public void sweep() {
     open.forEach(
         (socket, stalled) -> {
@@ -127,7 +133,7 @@ public final class StreamServer implements AutoCloseable {
       log.debug(
           "The connection to data.port from {} was closed: {}",
           socket.getInetAddress(),
-          e.toString()); // who pulls warns
+          e.toString()); // Debug level suffices, because the pulling member reports the failure.
     } finally {
       open.remove(socket);
     }

@@ -3,22 +3,32 @@ package io.ssyncd.data.stream;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** How many streams a member pulls at once, and how fast: a token bucket. Thread-safe. */
+/**
+ * Limits the number of concurrent dataset transfers and, with a token bucket, their total rate.
+ * Thread-safe.
+ */
 public final class Throttle {
-  /** So much time that was not used can be made up for. */
+  /** The size of the token bucket, expressed as time at the configured rate. */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   final Semaphore streams;
   private final long bytesPerSecond;
   private long paidUntilNanos = System.nanoTime();
 
-  /** With 0 bytes a second as fast as it goes. */
+  /**
+   * Creates a throttle.
+   *
+   * @param bytesPerSecond the rate limit; 0 for no limit
+   */
   public Throttle(int streams, long bytesPerSecond) {
     this.streams = new Semaphore(streams, true);
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** For how many nanoseconds who has read so much has to pause. */
+  /**
+   * Accounts for received bytes, and returns how many nanoseconds the caller must sleep to respect
+   * the rate limit.
+   */
   synchronized long pause(int bytes, long nowNanos) {
     if (bytesPerSecond == 0) {
       return 0;

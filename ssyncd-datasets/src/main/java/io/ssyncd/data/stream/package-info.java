@@ -1,6 +1,7 @@
 /**
- * Questions and long answers between balancers, on a port of their own: the log's has heartbeats to
- * keep. Blocking TLS sockets with the members' certificates, a thread for each.
+ * Carries dataset requests and transfer streams between balancers. It uses a separate port, so that
+ * large transfers do not delay Raft heartbeats. Each connection is a blocking TLS socket with its
+ * own thread, authenticated by the members' certificates. Start with {@link StreamServer}.
  */
 @NullMarked
 package io.ssyncd.data.stream;

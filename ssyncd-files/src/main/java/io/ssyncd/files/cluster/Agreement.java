@@ -9,12 +9,13 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Stops publication while members select different files, because a member deletes what it selects
- * and a version lacks. Used by the set's thread only.
+ * Blocks publishing while the members' settings select different files, because a member deletes
+ * selected files that a version lacks. Only the file set's thread uses this class.
  *
- * <p>With {@code only}, that could be most of a directory, and 1.0.0 does not know the setting. So
- * every member must have reported the same selection, even one that is unreachable now. The reports
- * are stored, so that a restart during another member's outage does not stop publication.
+ * <p>With the {@code only} setting, most of a directory could be deleted, and release 1.0.0 does
+ * not know that setting. Every member must therefore have reported the same selection, even one
+ * that is currently unreachable. The reports are stored, so that a restart during another member's
+ * outage does not block publishing.
  */
 final class Agreement {
   private final FileSet set;
@@ -40,7 +41,7 @@ final class Agreement {
     return its != null && its.setup().selection() != own.selection();
   }
 
-  /** Stores which members last reported this member's selection. */
+  /** Stores the names of the members whose last reported file selection matches this member's. */
   void observe() {
     if (set.only().isEmpty()) {
       return;

@@ -13,27 +13,33 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-/** Answers what other members ask of the sets of this host. Never blocks: files have a thread. */
+/**
+ * Handles other members' requests about this host's file sets. Never blocks, because disk reads run
+ * on a separate executor.
+ */
 final class Answers {
   private final Map<String, LocalSet> sets;
   private final Shared shared;
   private final Executor disk;
 
-  /** Reads files by {@code disk}. */
+  /** Creates a handler that reads file contents on the {@code disk} executor. */
   Answers(Map<String, LocalSet> sets, Shared shared, Executor disk) {
     this.sets = sets;
     this.shared = shared;
     this.disk = disk;
   }
 
-  /** How all sets of this host stand. */
+  /** Returns the current state of each of this host's file sets, by name. */
   SortedMap<String, MemberState> states() {
     SortedMap<String, MemberState> states = new TreeMap<>();
     sets.forEach((name, set) -> states.put(name, set.state()));
     return states;
   }
 
-  /** See {@link io.ssyncd.log.ReplicatedLog.Questions}; what is refused fails. */
+  /**
+   * Handles an encoded request from another member; see {@link
+   * io.ssyncd.log.ReplicatedLog.Questions}. The future fails if the request is refused.
+   */
   CompletableFuture<byte[]> answer(String from, byte[] bytes) {
     try {
       Question question = Question.decode(bytes);
@@ -73,7 +79,10 @@ final class Answers {
     }
   }
 
-  /** Its failure is not wrapped: operators of the other member read it. */
+  /**
+   * Reads the requested contents and completes the response. Exceptions are not wrapped, because
+   * operators of the requesting member see their text.
+   */
   private void read(String from, FileSet set, Question question, CompletableFuture<byte[]> answer) {
     try {
       answer.complete(contents(from, set, question));
@@ -82,7 +91,10 @@ final class Answers {
     }
   }
 
-  /** Contents are told to those alone that hold them by the set's configuration. */
+  /**
+   * Returns the requested file contents, but only to a member that is configured to hold the file
+   * set.
+   */
   private byte[] contents(String from, FileSet set, Question question) throws IOException {
     if (Peers.members(shared.link(), set).stream().noneMatch(to -> to.name().equals(from))) {
       throw new IOException(from + " is not a member of file set " + set.name());
@@ -108,7 +120,9 @@ final class Answers {
       int most = answer.remaining() - Short.BYTES;
       long size = shared.contents().blobs().size(hash);
       if (size > most || size < 0 && answer.position() > 0) {
-        break; // another member may have the rest
+        break; // Return what was read so far. The requester fetches the rest later, possibly from
+               // another
+        // member.
       }
       byte[] its = shared.contents().blobs().read(hash, 0, most);
       answer.putShort((short) its.length).put(its);

@@ -23,11 +23,11 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file sets of a node, as what its log drives beside the table. Every member has it, also one
- * without sets: the versions are the cluster's.
+ * The file set service, which applies its Raft log entries alongside the replicated session state.
+ * Every member runs it, even one without file sets, because the versions are cluster-wide state.
  */
 public final class ClusterFiles extends OperatorSets implements ClusterService {
-  /** Names it in the log, see {@link ClusterService#code}. */
+  /** Identifies this service's entries in the Raft log; see {@link ClusterService#code}. */
   public static final int CODE = 128;
 
   private final List<FileSet> configured;
@@ -43,11 +43,11 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
   private volatile Runnable news = () -> {};
 
   /**
-   * Of a node that is not started yet.
+   * Creates the service before the member starts.
    *
-   * @param configured the sets that this host holds; none on a witness
-   * @param trees opens one
-   * @param directory exists, and is this node's own: for what it has to know after a restart
+   * @param configured the file sets that this host holds; empty on a witness
+   * @param trees opens the local directory of a file set
+   * @param directory an existing private directory for state that must survive a restart
    */
   public ClusterFiles(
       List<FileSet> configured, Function<FileSet, LocalTree> trees, Blobs blobs, Path directory) {
@@ -90,7 +90,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
     leader.turnSoon();
   }
 
-  /** The address that traffic comes to does not wait for files. */
+  /** Completes immediately, because taking over the VIP must not wait for file sets. */
   @Override
   public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence unused) {
     return CompletableFuture.completedFuture(null);
@@ -140,7 +140,7 @@ public final class ClusterFiles extends OperatorSets implements ClusterService {
     table.readSnapshot(from);
   }
 
-  /** Ends what it does, wherever that is; after the node. */
+  /** Stops all file set activity. Call this method after the node has been closed. */
   @Override
   public void close() {
     loop.shutdownNow();

@@ -19,8 +19,8 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Predicate;
 
 /**
- * What is on this host's disk, by the manifests that name it: those of the versions that are kept,
- * and one more for each use that a set has for it ({@link #pin}). Thread-safe; blocks.
+ * Manages the manifests and file contents on this host's disk. A blob is retained while a retained
+ * version or a pinned manifest ({@link #pin}) refers to it. Thread-safe; methods block.
  */
 final class Contents {
   private static final int MOST_LOADED = 16;
@@ -40,14 +40,16 @@ final class Contents {
       };
 
   /**
-   * A manifest that is here.
+   * A decoded manifest from the local store.
    *
-   * @param digest of its tree
-   * @param contents all that it names
+   * @param digest the manifest's hash without modification times
+   * @param contents the hashes of all files in the manifest
    */
   record Named(Manifest manifest, Hash digest, Set<Hash> contents) {}
 
-  /** What adds contents that nothing names before it has ended. */
+  /**
+   * An operation that stores blobs which no manifest refers to until the operation has finished.
+   */
   @FunctionalInterface
   interface Adding<T, E extends Exception> {
     T run() throws IOException, E;
@@ -62,7 +64,7 @@ final class Contents {
     return blobs;
   }
 
-  /** Reads a manifest that is on the disk. */
+  /** Loads a manifest from the cache or the local disk. */
   Named load(Hash manifest) throws IOException {
     synchronized (loaded) {
       Named known = loaded.get(manifest);
@@ -78,7 +80,7 @@ final class Contents {
     return remember(manifest, read);
   }
 
-  /** Whether a manifest is here, with all that it names. */
+  /** Returns whether the manifest and all of its file contents are stored on this host. */
   boolean isWhole(Hash manifest) throws IOException {
     return blobs.has(manifest) && blobs.missing(load(manifest).contents()).isEmpty();
   }
@@ -92,11 +94,11 @@ final class Contents {
   }
 
   /**
-   * Keeps a tree's manifest, and all that it names, until the next one takes its place.
+   * Stores a manifest and pins it, replacing the previous pin for the same purpose.
    *
-   * @param use of one set, such as what was read last
-   * @param tree adds its contents
-   * @return what the manifest is known by
+   * @param use the purpose of the pin within the set, such as the last scan
+   * @param tree stores the file contents and returns their manifest
+   * @return the manifest's hash
    */
   <E extends Exception> Hash keep(String set, String use, Adding<Manifest, E> tree)
       throws IOException, E {
@@ -114,17 +116,20 @@ final class Contents {
         });
   }
 
-  /** The same of a manifest that is here. */
+  /**
+   * Protects a stored manifest and its contents from garbage collection, replacing the set's
+   * previous pin for the same purpose.
+   */
   void pin(String set, String use, Hash manifest) {
     pins.put(set + '/' + use, manifest);
   }
 
-  /** That use has ended. */
+  /** Removes the set's pin for the given purpose, so that its manifest may be garbage-collected. */
   void unpin(String set, String use) {
     pins.remove(set + '/' + use);
   }
 
-  /** Has nothing dropped meanwhile. */
+  /** Runs an operation while garbage collection of blobs is suspended. */
   <T, E extends Exception> T adding(Adding<T, E> what) throws IOException, E {
     adding.readLock().lock();
     try {
@@ -134,7 +139,10 @@ final class Contents {
     }
   }
 
-  /** Whether some contents belong to a set: only its members are told them. */
+  /**
+   * Returns whether the manifest belongs to the file set and covers the given hashes. This check
+   * keeps a set's contents from members that do not hold the set.
+   */
   boolean names(String set, Hash manifest, List<Hash> some) throws IOException {
     boolean its =
         table.of(set).all().stream().anyMatch(each -> each.manifest().equals(manifest))
@@ -145,8 +153,8 @@ final class Contents {
   }
 
   /**
-   * The manifests of the versions whose contents a member keeps. Those of a refused one its author
-   * alone does: they may be what has filled another's disk.
+   * Returns the manifests whose contents the given member retains. Only its author retains a
+   * dropped version, because that version may be what filled another member's disk.
    */
   Set<Hash> keptBy(String member) {
     return manifests(each -> each.state() != State.DROPPED || each.author().equals(member));
@@ -161,10 +169,10 @@ final class Contents {
   }
 
   /**
-   * Drops what nothing names; not while something is added. Only with a table that is up to date:
-   * an old one does not know the newest versions, which may be on no other disk.
+   * Deletes the blobs that no retained or pinned manifest refers to. The version table must be up
+   * to date; otherwise the only copy of a new version could be deleted.
    *
-   * @return whether it was done
+   * @return false if the collection was skipped because blobs are being added
    */
   boolean tidy(String self) throws IOException {
     if (!adding.writeLock().tryLock()) {

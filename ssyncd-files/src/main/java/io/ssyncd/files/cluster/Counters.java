@@ -7,14 +7,14 @@ import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** What happened how often since the start. Thread-safe. */
+/** The file set metrics, counted since the daemon started. Thread-safe. */
 final class Counters {
   private static final List<String> NAMES =
       List.of("published", "publish_ms", "aside", "fetched_bytes", "scans", "scan_ms");
 
   private final SortedMap<String, Long> counts = new TreeMap<>();
 
-  /** With all names at zero, so that rates begin there. */
+  /** Initializes every counter to zero, so that monitoring can compute rates from the start. */
   Counters() {
     for (String name : NAMES) {
       counts.put(name, 0L);

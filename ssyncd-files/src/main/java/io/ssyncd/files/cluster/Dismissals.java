@@ -7,7 +7,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Dismisses a set's copies on every member that reports some. It needs no quorum. */
+/**
+ * Dismisses a file set's conflict copies on every member that reports some. No quorum is needed.
+ */
 final class Dismissals {
   private Dismissals() {}
 
@@ -15,7 +17,8 @@ final class Dismissals {
     if (!sets.peers().setNames().contains(set)) {
       throw new IllegalArgumentException("no member has a file set named " + set);
     }
-    // The request goes out only after a fresh poll, so that it covers what any member shows.
+    // Poll the members first, so that the request reaches every member that currently reports
+    // conflict copies.
     return sets.peers()
         .refresh()
         .thenCompose(refreshed -> dismissAll(sets, set))

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports this member's preserved copies of one set, and releases those whose content has reached a
- * proven version. Runs on the set's thread.
+ * Reports this member's conflict copies for one file set, and deletes those whose content has since
+ * been published in a proven version. Runs on the file set's thread.
  */
 final class DisplacedCopies {
   private static final Logger log = LoggerFactory.getLogger(DisplacedCopies.class);
@@ -38,7 +38,7 @@ final class DisplacedCopies {
     return report;
   }
 
-  /** Reads the list of copies without contacting other members. */
+  /** Reloads the list of conflict copies from disk, without contacting other members. */
   void load() {
     List<Displaced> now;
     try {
@@ -54,7 +54,10 @@ final class DisplacedCopies {
     }
   }
 
-  /** Compares the copies with the proven versions, including those that this member skipped. */
+  /**
+   * Deletes the conflict copies whose content is in a proven version, including versions that this
+   * member never installed.
+   */
   void update() {
     load();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
@@ -92,7 +95,7 @@ final class DisplacedCopies {
     }
   }
 
-  /** Stops reporting all copies, and returns how many there were. */
+  /** Stops reporting all conflict copies, and returns how many there were. */
   int dismiss() throws IOException {
     List<Displaced> dismissed = tree.displaced();
     tree.dismiss();

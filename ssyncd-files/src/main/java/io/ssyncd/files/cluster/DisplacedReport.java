@@ -11,19 +11,23 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The undismissed copies of one set on one member, as it reports them: count i32 | n u8, each:
- * text.
+ * A member's report of its undismissed conflict copies for one file set. It is encoded as {@code
+ * count i32 | n u8 | text[n]}.
  *
  * @param count the number of copies
- * @param newest one line for each of the newest copies, with the file, the reason and the copy
+ * @param newest one line for each of the newest copies, with the file, the reason and the copy's
+ *     path
  */
 record DisplacedReport(int count, List<String> newest) {
   static final DisplacedReport NONE = new DisplacedReport(0, List.of());
 
-  /** The most copies that are named. */
+  /** The maximum number of conflict copies that a report lists individually. */
   static final int MAX_NAMED = 20;
 
-  /** Keeps the reports of 32 sets within one response. The first line may exceed it. */
+  /**
+   * The size limit for a report's lines, so that the reports of 32 file sets fit into one response.
+   * The first line may exceed it.
+   */
   private static final int MAX_BYTES = 4_000;
 
   private static final int MAX_LINE_CHARS = 2_500;
@@ -32,7 +36,10 @@ record DisplacedReport(int count, List<String> newest) {
     newest = List.copyOf(newest);
   }
 
-  /** Summarises the copies of the set in {@code root}, which are given oldest first. */
+  /**
+   * Summarizes the conflict copies of the file set in {@code root}. The list must be ordered oldest
+   * first.
+   */
   static DisplacedReport of(Path root, List<Displaced> copies) {
     List<String> lines = new ArrayList<>();
     int bytes = 0;

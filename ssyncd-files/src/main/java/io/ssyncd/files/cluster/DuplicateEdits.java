@@ -6,12 +6,15 @@ import io.ssyncd.files.TreeEntry;
 import java.util.Map;
 
 /**
- * Detects local edits that have the same content as another member's version, as a playbook makes
- * them. They vanish in the merge, so a roll-back must preserve them here: the version's author may
- * have replaced its own copy by then.
+ * Detects local edits that have the same content as another member's version, as happens when a
+ * playbook runs on all hosts. Such edits disappear in the merge, so a rollback must save them on
+ * this member. The version's author may have replaced its own copy by then.
  */
 final class DuplicateEdits {
-  /** One of the comparisons of this class. */
+  /**
+   * Tests for a local edit that duplicates a version's change. The static methods of the enclosing
+   * class implement this interface.
+   */
   @FunctionalInterface
   interface Detector {
     boolean finds(Manifest held, Manifest local, Manifest incoming);

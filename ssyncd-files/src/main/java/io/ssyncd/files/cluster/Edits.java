@@ -11,11 +11,15 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was edited on this host and is in no version: published by itself where the set is set up
- * for that, else told. On the set's thread, but for {@link #problem} and {@link #reason}.
+ * Handles this host's unpublished edits to a file set. They are published if the set has automatic
+ * publishing, and reported as a warning otherwise. Runs on the file set's thread, except for {@link
+ * #problem} and {@link #reason}.
  */
 final class Edits {
-  /** What may be otherwise later, though the tree is the same. */
+  /**
+   * The refusal reasons that may go away without any change to the files, so that publishing is
+   * retried.
+   */
   private static final Set<Reason> PASS = Set.of(Reason.CONFLICT, Reason.BUSY, Reason.BOUND);
 
   private final LocalTree tree;
@@ -33,21 +37,24 @@ final class Edits {
     this.publishing = publishing;
   }
 
-  /** That there are some, and why; empty for none. */
+  /**
+   * Returns a description of the unpublished edits and why they are unpublished, or an empty string
+   * if there are none.
+   */
   String problem() {
     return problem;
   }
 
-  /** Why this host refused them itself; null if it did not. */
+  /** Returns why this host refused to publish its edits, or null if it did not refuse. */
   @Nullable Reason reason() {
     return reason;
   }
 
   /**
-   * Does what is due about them.
+   * Publishes the local edits if that is due, or updates the warning about them.
    *
-   * @param whole whether the tree is what the version says that is live here
-   * @param digest of the tree
+   * @param whole whether the directory matches the installed version
+   * @param digest the directory's current digest
    */
   void look(boolean whole, Hash digest) {
     Versions now = shared.table().of(tree.set().name());
@@ -62,7 +69,8 @@ final class Edits {
         && !digest.equals(refused)
         && System.nanoTime() - againNanos >= 0) {
       underWay = true;
-      // The outcome replaces the warning. An older refusal must not suppress an edit without one.
+      // Forget the previous refusal. This attempt replaces its warning, so it could otherwise block
+      // a later edit without any warning.
       refused = null;
       CompletableFuture<SetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> published(digest, version, error));
@@ -70,7 +78,10 @@ final class Edits {
     }
   }
 
-  /** What was refused is not tried again before it changes; what found no majority is. */
+  /**
+   * Records the outcome of publishing. Refused files are not retried until they change, but
+   * transient failures such as a missing quorum are retried.
+   */
   private void published(Hash digest, @Nullable SetVersion version, @Nullable Throwable error) {
     underWay = false;
     reason = null;

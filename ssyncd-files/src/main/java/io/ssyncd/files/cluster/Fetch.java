@@ -21,8 +21,8 @@ import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 
 /**
- * Brings contents from other members, one question at a time to each. Thread-safe; blocks: each set
- * fetches on its own thread.
+ * Fetches manifests and file contents from other members, with at most one request in flight per
+ * member. Thread-safe. Methods block, so each file set fetches on its own thread.
  */
 final class Fetch {
   private final ClusterLink link;
@@ -36,7 +36,10 @@ final class Fetch {
     this.counters = counters;
   }
 
-  /** A manifest, from this host's disk or another's; {@code first} is asked before others. */
+  /**
+   * Returns a manifest, fetching it from another member if it is not stored locally. The member
+   * {@code first} is tried before the others.
+   */
   Contents.Named manifest(String set, Hash manifest, String first) throws IOException {
     if (!contents.blobs().has(manifest)) {
       bring(set, manifest, List.of(manifest), first, left -> {});
@@ -45,10 +48,11 @@ final class Fetch {
   }
 
   /**
-   * Has contents here that a manifest names.
+   * Fetches those of a manifest's blobs that are not stored locally.
    *
-   * @param left hears again and again how many are still to come
-   * @throws IOException if nobody in reach has them, or there is no room; says what each said
+   * @param left repeatedly receives the number of blobs still to fetch
+   * @throws IOException if no reachable member has the blobs, or the disk is full; the message
+   *     lists each member's error
    */
   void bring(String set, Hash manifest, Collection<Hash> wanted, String first, IntConsumer left)
       throws IOException {
@@ -58,7 +62,8 @@ final class Fetch {
     try (Blobs.Batch batch = contents.blobs().batch()) {
       for (int at = 0; at < missing.size(); at += came) {
         left.accept(missing.size() - at);
-        // The other member looks up all that are asked for, however few fit into its answer.
+        // Request at most twice as many blobs as the last response held, because the other member
+        // looks up every requested hash even if few fit.
         int end = Math.min(missing.size(), at + 2 * came);
         came = bringFirst(set, manifest, missing.subList(at, end), holders, batch);
       }
@@ -66,9 +71,9 @@ final class Fetch {
   }
 
   /**
-   * Brings the first of them, and says how many.
+   * Fetches one or more blobs from the start of the list, and returns their number.
    *
-   * @param holders are asked in turn; one that fails goes to their end
+   * @param holders the members to try in order; a member that fails is moved to the end
    */
   private int bringFirst(
       String set, Hash manifest, List<Hash> missing, List<String> holders, Blobs.Batch batch)
@@ -97,7 +102,10 @@ final class Fetch {
             : String.join("; ", said));
   }
 
-  /** As many as come in one answer: none if the first is too large for that. */
+  /**
+   * Fetches as many complete blobs as fit into one response, and returns their number. Returns 0 if
+   * the first blob is too large.
+   */
   private int bringWhole(
       String member, String set, Hash manifest, List<Hash> missing, Blobs.Batch batch)
       throws IOException {
@@ -132,7 +140,7 @@ final class Fetch {
     }
   }
 
-  /** Some contents of one member, piece by piece. */
+  /** Streams one blob from another member, with one request per chunk. */
   private final class Chunks extends InputStream {
     private final String member;
     private final String set;
@@ -150,7 +158,10 @@ final class Fetch {
       this.hash = hash;
     }
 
-    /** Whether there is more. */
+    /**
+     * Requests the next chunk if the current one is used up, and returns whether more data is
+     * available.
+     */
     private boolean fill() throws IOException {
       while (at == chunk.length && !last) {
         chunk = ask(member, Question.chunk(set, manifest, hash, offset));

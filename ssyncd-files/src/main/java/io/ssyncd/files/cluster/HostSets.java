@@ -17,9 +17,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The sets of this host, linked to the cluster. Thread-safe. */
+/**
+ * The file sets that this host holds, together with their shared connection to the cluster.
+ * Thread-safe.
+ */
 final class HostSets implements AutoCloseable {
-  /** More than there are members that ask for one piece of contents at a time. */
+  /**
+   * The capacity of the disk queue. It exceeds the number of members, each of which has at most one
+   * read request in flight.
+   */
   private static final int MOST_READS = 64;
 
   private final Shared shared;
@@ -60,7 +66,7 @@ final class HostSets implements AutoCloseable {
     peers = new Peers(link, answers::states, tuning);
   }
 
-  /** Takes one more, before the start. */
+  /** Adds a file set. Must be called before {@link #start}. */
   void add(FileSet set) {
     if (sets.containsKey(set.name())) {
       throw new IllegalArgumentException("two file sets have the name " + set.name());
@@ -74,7 +80,10 @@ final class HostSets implements AutoCloseable {
         trees.apply(set), memory, shared, new Agreement(set, shared.link(), peers, memory));
   }
 
-  /** Has a set go on by another configuration, once nothing is under way that this host began. */
+  /**
+   * Restarts a file set with new settings, once the operations that this host started have
+   * finished.
+   */
   void exchange(FileSet next) {
     configured.put(next.name(), next);
     LocalSet before = sets.get(next.name());
@@ -90,11 +99,16 @@ final class HostSets implements AutoCloseable {
     after.start();
     FileSet next = Objects.requireNonNull(configured.get(name));
     if (!next.equals(now)) {
-      exchange(next); // it came meanwhile, and was told to the one before
+      exchange(
+          next); // Newer settings arrived during the restart and went to the old instance, so
+                 // restart again.
     }
   }
 
-  /** Begins to follow the cluster; {@code news} runs when a member has told how its sets stand. */
+  /**
+   * Starts the threads of all file sets. {@code news} is called whenever another member reports its
+   * file set states.
+   */
   void start(Runnable news) {
     peers.onNews(news);
     sets.values().forEach(LocalSet::start);
@@ -104,12 +118,12 @@ final class HostSets implements AutoCloseable {
     return shared;
   }
 
-  /** By their names. */
+  /** Returns this host's file sets by name. */
   SortedMap<String, LocalSet> all() {
     return Collections.unmodifiableSortedMap(sets);
   }
 
-  /** Null if this host does not hold it. */
+  /** Returns the file set with the given name, or null if this host does not hold it. */
   @Nullable LocalSet find(String name) {
     return sets.get(name);
   }
@@ -122,12 +136,14 @@ final class HostSets implements AutoCloseable {
     return peers;
   }
 
-  /** Reads and deletes files; refuses what is too much. */
+  /**
+   * Returns the executor for reading and deleting blobs. It rejects tasks when its queue is full.
+   */
   ThreadPoolExecutor disk() {
     return disk;
   }
 
-  /** A set has another version, or one that stands otherwise. Never blocks. */
+  /** Wakes a file set's thread after a version was added or changed state. Never blocks. */
   void changed(String name) {
     LocalSet set = sets.get(name);
     if (set != null) {

@@ -20,20 +20,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a node does from time to time, often while a version is on its way, on a thread of its own:
- * hears how the others' sets stand, decides on open versions while it leads, and drops contents
- * that no version has any more.
+ * The periodic background task for file sets, which runs more often during a rollout. It polls the
+ * other members' states, advances rollouts while this member is the leader, and deletes
+ * unreferenced file contents.
  */
 final class LeaderLoop {
-  /** A process that stood still for so long does not know who is away. */
+  /**
+   * If this process was paused for this long, its knowledge of which members are unreachable is out
+   * of date.
+   */
   private static final Duration STOOD_STILL = Duration.ofSeconds(2);
 
-  /** After a version is proven members still tell how it is with them. */
+  /**
+   * Fast polling continues for this long after a rollout ends, because the members still report
+   * their final state.
+   */
   private static final Duration STAYS_BUSY = Duration.ofSeconds(2);
 
   private static final Duration TIDY_PAUSE = Duration.ofSeconds(10);
 
-  /** What no version came of, such as a tree whose check failed, is named by nobody. */
+  /**
+   * The interval of unconditional garbage collection. It removes contents that never became a
+   * version, such as those of a failed check.
+   */
   private static final Duration SWEEP_PAUSE = Duration.ofHours(1);
 
   private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
@@ -51,21 +60,26 @@ final class LeaderLoop {
   private Set<Hash> known = Set.of();
   private Future<?> next = CompletableFuture.completedFuture(null);
 
-  /** Decides while this member leads. */
+  /** Creates the coordinator, which runs its tasks on {@code loop}. */
   LeaderLoop(HostSets sets, ScheduledExecutorService loop) {
     this.sets = sets;
     this.shared = sets.shared();
     this.loop = loop;
   }
 
-  /** Begins, or looks at once, for a set has another version. Never blocks; by any thread. */
+  /**
+   * Starts the loop, or runs it immediately after a version has changed. Never blocks, and may be
+   * called from any thread.
+   */
   void turnSoon() {
     if (!turns.getAndSet(true)) {
       run(this::turn);
     }
   }
 
-  /** Looks at once whether there is something to decide. By any thread. */
+  /**
+   * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
+   */
   void soon() {
     run(this::decide);
   }
@@ -157,7 +171,10 @@ final class LeaderLoop {
     }
   }
 
-  /** What is not known to be committed is decided again. */
+  /**
+   * Called when the proposal of a rollout step completes. If the commit is unconfirmed, the next
+   * pass decides the step again.
+   */
   private void proposed(String name, @Nullable Throwable error) {
     proposing.remove(name);
     if (error != null) {
@@ -190,7 +207,10 @@ final class LeaderLoop {
     }
   }
 
-  /** Once a version is forgotten, and each hour; if the table is known to be up to date. */
+  /**
+   * Deletes unreferenced contents after a version has been discarded, and once per hour. A read
+   * barrier first ensures that the version table is up to date (Raft paper, section 8).
+   */
   private void tidy() {
     Set<Hash> now = shared.contents().keptBy(shared.self());
     boolean sweeps = System.nanoTime() - sweptNanos >= SWEEP_PAUSE.toNanos();

@@ -14,9 +14,9 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the leader makes of a set's open version. It goes by the versions and by what members tell
- * alone, so that the next leader can go on from there; only times are counted anew. Used by one
- * thread.
+ * Decides the leader's next step in the rollout of a file set version. Decisions depend only on the
+ * replicated versions and the members' reports, so a new leader can continue a rollout; only the
+ * timeouts restart. Not thread-safe.
  */
 final class LeaderSteps {
   private final String set;
@@ -29,8 +29,10 @@ final class LeaderSteps {
   private final Map<String, Integer> done = new HashMap<>();
 
   /**
-   * @param states how a set stands on a member; null if that is not known
-   * @param reload asks a member to have its service read a version; as often as it likes
+   * Creates the planner for one file set.
+   *
+   * @param states returns the set's state on a member, or null if it is unknown
+   * @param reload asks a member to reload its service with a version; may be called repeatedly
    */
   LeaderSteps(
       String set,
@@ -44,10 +46,10 @@ final class LeaderSteps {
   }
 
   /**
-   * Looks at the set.
+   * Determines the next rollout step.
    *
-   * @param present the members that are waited for
-   * @return what is to be proposed; null for nothing yet
+   * @param present the members that the rollout waits for
+   * @return the step to propose to the Raft log, or null if there is none yet
    */
   @Nullable Step next(Versions versions, List<ClusterLink.Member> present, long nanos) {
     SetVersion open = versions.open();
@@ -100,7 +102,10 @@ final class LeaderSteps {
         : null;
   }
 
-  /** In turn, and the balancer that carries traffic last: a bad reload never gets there. */
+  /**
+   * Reloads the members one at a time. The VIP holder goes last, so that a version whose reload
+   * fails never reaches it.
+   */
   private @Nullable Step reloadNext(SetVersion live, List<ClusterLink.Member> present, long nanos) {
     List<ClusterLink.Member> turns =
         present.stream()
@@ -116,7 +121,8 @@ final class LeaderSteps {
         return move(live, State.BACK, member.name() + ": " + its.why());
       }
       if (state == null || state.live() != live.number()) {
-        // Who was away when it was checked has no say, but is given the time to catch up.
+        // A member that was unreachable during the check cannot veto the version, but gets time to
+        // catch up.
         if (state != null && state.prepared().is(live.number(), Progress.State.REFUSED)
             || passed(sinceNanos, nanos, tuning.prepareMost())) {
           continue;

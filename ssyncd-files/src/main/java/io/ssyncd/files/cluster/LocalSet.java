@@ -24,14 +24,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A set on this host, and its thread, which alone calls the tree: follows the cluster's versions,
- * publishes edits, looks at the files, and tells others how all of that stands.
+ * Runs one file set on this host, on a dedicated thread that is the only one to modify the
+ * directory. The thread installs the cluster's versions, publishes local edits, scans the files,
+ * and maintains the state that is reported to other members.
  */
 final class LocalSet implements AutoCloseable {
   private static final int MOST_WAITING = 64;
   private static final long END_MS = 10_000;
 
-  /** Observing unsettled edits takes at most one part in this many of the thread's time. */
+  /**
+   * Recording the history of ongoing edits takes at most one part in this many of the thread's
+   * time.
+   */
   private static final int OBSERVE_SHARE = 5;
 
   private static final Logger log = LoggerFactory.getLogger(LocalSet.class);
@@ -66,7 +70,7 @@ final class LocalSet implements AutoCloseable {
   private volatile @Nullable Runnable replacement;
   private volatile List<Path> aside = List.of();
 
-  /** Does nothing before {@link #start}, and does not look at the disk. */
+  /** Creates the worker. It neither runs nor accesses the disk before {@link #start}. */
   LocalSet(LocalTree tree, SetMemory memory, Shared shared, Agreement agreement) {
     this.name = tree.set().name();
     this.tree = tree;
@@ -98,12 +102,15 @@ final class LocalSet implements AutoCloseable {
     return name;
   }
 
-  /** For the set's thread alone, but for what never blocks. */
+  /** Returns the local directory. Only the file set's thread may call its blocking methods. */
   LocalTree tree() {
     return tree;
   }
 
-  /** See {@link MemberSteps#lastKnown}; who asks next is told the result. On the set's thread. */
+  /**
+   * Installs the last known version (see {@link MemberSteps#lastKnown}), and updates the reported
+   * state before returning. Must be called on the file set's thread.
+   */
   SetVersion lastKnown() throws IOException, RefusedException {
     SetVersion written = steps.lastKnown();
     look(ScanDepth.CHANGED_FILES);
@@ -116,7 +123,10 @@ final class LocalSet implements AutoCloseable {
     return written;
   }
 
-  /** Dismisses this member's copies, and returns their number. Any thread may call it. */
+  /**
+   * Dismisses this member's conflict copies, and returns their number. May be called from any
+   * thread.
+   */
   CompletableFuture<Integer> dismiss() {
     CompletableFuture<Integer> done = new CompletableFuture<>();
     Runnable task =
@@ -136,22 +146,22 @@ final class LocalSet implements AutoCloseable {
     return done;
   }
 
-  /** For the set's thread alone. */
+  /** Returns the publisher of new versions. Only the file set's thread may use it. */
   Publishing publishing() {
     return publishing;
   }
 
-  /** Why the tree could not be read; empty if it could. */
+  /** Returns why the last scan of the directory failed, or an empty string if it succeeded. */
   String unreadable() {
     return unreadable;
   }
 
-  /** Whether that is because its directory is not there. */
+  /** Returns whether the last scan failed because the file set's directory is missing. */
   boolean isGone() {
     return gone;
   }
 
-  /** Where edits of this host are that came into no version. */
+  /** Returns the directories with conflict copies of this host's unpublished edits. */
   List<Path> aside() {
     return aside;
   }
@@ -160,12 +170,12 @@ final class LocalSet implements AutoCloseable {
     return edits;
   }
 
-  /** How it stands, for others. Never blocks. */
+  /** Returns the state that is reported to other members. Never blocks. */
   MemberState state() {
     return state;
   }
 
-  /** Runs something on the set's thread. Never blocks. */
+  /** Queues a task for the file set's thread. Never blocks. */
   void execute(Runnable task) {
     tasks.add(task);
   }
@@ -180,24 +190,36 @@ final class LocalSet implements AutoCloseable {
     }
   }
 
-  /** Queues an operator's task. Returns false if the queue is full or this set was replaced. */
+  /**
+   * Queues an operator's task. Returns false if the queue is full or the file set's thread has
+   * exited.
+   */
   boolean request(Runnable task) {
     return !over && tasks.size() < MOST_WAITING && tasks.add(task);
   }
 
-  /** Has the service read a version that is live and not proven. Never blocks. */
+  /**
+   * Requests a reload of the service for a version that is installed but not yet proven. Never
+   * blocks.
+   */
   void reload(long version) {
     if (steps.turn(version)) {
       wake();
     }
   }
 
-  /** Lets go of the tree when nobody waits for anything here, and runs something then. */
+  /**
+   * Stops this worker once it has no pending work, closes the directory, and then runs {@code
+   * next}.
+   */
   void replace(Runnable next) {
     replacement = next;
   }
 
-  /** Pins the held version, which the cluster may have forgotten, and reports earlier copies. */
+  /**
+   * Restores state at startup. Pins the installed version, which the cluster may no longer retain,
+   * and loads the existing conflict copies.
+   */
   private void recover() {
     Hash held = memory.manifest(tree.live());
     if (held != null) {
@@ -270,7 +292,10 @@ final class LocalSet implements AutoCloseable {
     }
   }
 
-  /** Notes each step of an edit, because another member may publish one that never settles here. */
+  /**
+   * Records the intermediate contents of files that are being edited, because another member may
+   * publish a state that is only transient on this host.
+   */
   private void observe() {
     long began = System.nanoTime();
     if (!changed || began - observeNanos < 0) {
@@ -293,7 +318,11 @@ final class LocalSet implements AutoCloseable {
   void look(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    looked = tree.live(); // if it fails, the tree says when it is due again
+    looked =
+        tree
+            .live(); // Record the version before scanning, so that a failed scan is retried only
+                     // when the tree's
+    // schedule says so.
     digest = null;
     whole = false;
     compared = false;
@@ -317,7 +346,10 @@ final class LocalSet implements AutoCloseable {
                   ? "the files cannot be read: "
                   : "edits cannot be published: ")
               + Shared.reason(e);
-      if (depth == ScanDepth.ALL_FILES) { // who waits for it is told why
+      if (depth
+          == ScanDepth
+              .ALL_FILES) { // Mark the full scan as finished, so that a waiting caller receives the
+                            // error.
         read = null;
         readMs = now;
       }
@@ -326,8 +358,8 @@ final class LocalSet implements AutoCloseable {
   }
 
   /**
-   * Finds out whether the tree is the version that it is at. After a restart that may be known a
-   * moment later, from the log or from other members.
+   * Determines whether the directory matches its installed version. After a restart, that version's
+   * manifest may become available only later, from the log or from other members.
    */
   private void compare() {
     Hash its = looked == 0 ? null : steps.manifestOf(looked);
@@ -346,7 +378,7 @@ final class LocalSet implements AutoCloseable {
     }
   }
 
-  /** What is told before anything is known. */
+  /** Returns the state to report while the directory's contents are unknown. */
   private MemberState blank() {
     return new MemberState(
         0,
@@ -386,13 +418,16 @@ final class LocalSet implements AutoCloseable {
         Step.cut(Withheld.describe(withheld)));
   }
 
-  /** Has its thread end, after a switch that was begun. */
+  /**
+   * Asks the file set's thread to exit. The installation of a version that is in progress is
+   * completed first.
+   */
   void end() {
     ended = true;
     steps.interrupt(thread);
   }
 
-  /** The same, and waits for it. */
+  /** Asks the file set's thread to exit, and waits up to 10 seconds for it. */
   @Override
   public void close() {
     end();

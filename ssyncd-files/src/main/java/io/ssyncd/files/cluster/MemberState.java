@@ -12,8 +12,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a set stands on one member, by its own word. The answer to {@link Question.Kind#STATES} has
- * all of its sets:
+ * The state of one file set on one member, as that member reports it. The response to {@link
+ * Question.Kind#STATES} encodes all of the member's file sets:
  *
  * <pre>
  * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
@@ -25,17 +25,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Release 1.0.0 neither sends nor reads the part after the last set.
  *
- * @param live the version that is live there; 0 for none
- * @param whole whether the last reading found what that version says
- * @param digest what it found; null before the first
- * @param read the manifest that the last full reading found, which is kept for others to look at
- * @param readMs when that was, by the member's clock; 0 for never
- * @param prepared the newest version that it was to write and check
- * @param reloaded the newest one that its service was to read
- * @param setup what its configuration says of the set
- * @param text what keeps it from being as the cluster is; empty for nothing
- * @param displaced its preserved copies that are neither in a version nor dismissed
- * @param withheld the files that it leaves out of its versions, in words; empty if there are none
+ * @param live the version installed on the member; 0 for none
+ * @param whole whether the last scan found exactly the files of that version
+ * @param digest the digest of the files at the last scan; null before the first scan
+ * @param read the hash of the manifest from the last full scan, which other members can fetch
+ * @param readMs the time of that scan by the member's clock; 0 for never
+ * @param prepared the progress of the newest version that the member had to stage and check
+ * @param reloaded the progress of the newest version that the member's service had to reload
+ * @param setup the member's settings for the file set
+ * @param text why the member differs from the cluster; empty if there is no problem
+ * @param displaced the conflict copies that are neither in a version nor dismissed
+ * @param withheld a description of the files that the member does not replicate; empty if there are
+ *     none
  */
 record MemberState(
     long live,
@@ -50,15 +51,17 @@ record MemberState(
     DisplacedReport displaced,
     String withheld) {
 
-  /** How {@link #text} begins for unpublished edits, also in release 1.0.0. */
+  /**
+   * The prefix of {@link #text} that reports unpublished edits. Release 1.0.0 uses the same prefix.
+   */
   static final String UNPUBLISHED = "edits of this host are not published";
 
-  /** How {@link #text} begins for withheld files. */
+  /** The prefix of {@link #text} that reports files which are not replicated. */
   static final String WITHHELD = "not replicated: ";
 
   /**
-   * Returns whether {@link #text} names something that keeps the member from applying a version.
-   * Unpublished edits and withheld files do not.
+   * Returns whether {@link #text} reports a problem that prevents the member from applying a
+   * version. Unpublished edits and unreplicated files do not prevent that.
    */
   boolean isBlocked() {
     return !text.isEmpty() && !text.startsWith(UNPUBLISHED) && !text.startsWith(WITHHELD);
@@ -82,7 +85,8 @@ record MemberState(
         out.writeUTF(each.withheld);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // memory does not fail, and text was cut
+      throw new UncheckedIOException(
+          e); // Unreachable: the stream is in memory, and the strings were truncated to fit.
     }
     return bytes.toByteArray();
   }

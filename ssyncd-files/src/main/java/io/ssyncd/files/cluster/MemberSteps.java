@@ -38,7 +38,11 @@ final class MemberSteps {
   private long stuck;
   private long againNanos;
 
-  /** Runs {@code tell} before what may take long, so that others know of it. */
+  /**
+   * Creates the installer.
+   *
+   * @param tell publishes this member's state to the other members; called before slow operations
+   */
   MemberSteps(
       LocalTree tree,
       SetMemory memory,
@@ -59,38 +63,48 @@ final class MemberSteps {
     this.reloader = new ServiceReloader(tree, memory, shared, installer, reloadState, tell);
   }
 
-  /** The newest version that was to be written and checked here. */
+  /** Returns the progress of the newest version that this member had to stage and check. */
   Progress prepared() {
     return installer.preparationProgress();
   }
 
-  /** The newest one that the service was to read. */
+  /** Returns the progress of the newest version that the local service had to reload. */
   Progress reloaded() {
     return reloadState.progress();
   }
 
-  /** Why this host is not where the cluster is; empty if it is, or gets there. */
+  /**
+   * Returns why this member cannot reach the cluster's version, or an empty string if there is no
+   * obstacle.
+   */
   String behind() {
     return behind;
   }
 
   /**
-   * It is this host's turn to reload a version that is live and not proven. By any thread.
+   * Allows this member to reload its service for a version that is live but not yet proven. Members
+   * reload one at a time. Any thread may call this method.
    *
-   * @return whether that is news
+   * @return false if the permission had already been granted
    */
   boolean turn(long version) {
     return reloadState.permit(version);
   }
 
-  /** One version at a time: the staged one, or else the current one. */
+  /**
+   * Returns the staged version if there is one, otherwise the current version, or null if neither
+   * exists.
+   */
   private @Nullable SetVersion wanted() {
     Versions now = shared.table().of(name);
     SetVersion open = now.open();
     return open != null && open.state() == State.STAGED ? open : now.current();
   }
 
-  /** One step further, if there is one to make. */
+  /**
+   * Performs the next pending installation step, if any. After a failure, does nothing until the
+   * retry delay has passed.
+   */
   void follow() {
     installer.ensureLiveManifest();
     SetVersion wanted = wanted();
@@ -114,7 +128,9 @@ final class MemberSteps {
       }
       Progress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.live()) {
-        reloadState.reset(); // what it could not switch to was taken back
+        reloadState
+            .reset(); // The version that failed on this member was rolled back, so clear the
+                      // failure.
       }
       stuck = 0;
       behind = wanted == null ? withoutWayBack() : "";
@@ -126,12 +142,18 @@ final class MemberSteps {
     }
   }
 
-  /** Reads what is kept of the live version, and keeps anew what is damaged. */
+  /**
+   * Verifies the stored contents of the live version, and rebuilds damaged contents from the live
+   * directory.
+   */
   void verify() {
     installer.verifyRollbackCopy();
   }
 
-  /** A first version that was taken back: nobody has another one to go to. */
+  /**
+   * Returns a problem description if the installed version failed but has no earlier version to
+   * roll back to; otherwise an empty string.
+   */
   private String withoutWayBack() {
     SetVersion live = shared.table().of(name).of(tree.live());
     return live == null || live.state() != State.BACK
@@ -172,20 +194,27 @@ final class MemberSteps {
     }
   }
 
-  /** Has a thread give up what it waits for, but no switch. By any thread. */
+  /**
+   * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
+   * may call this method.
+   */
   void interrupt(Thread thread) {
     installer.interrupt(thread);
   }
 
-  /** The manifest of a version that is live here, or was; null if nobody remembers it. */
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
   @Nullable Hash manifestOf(long version) {
     return installer.manifestOf(version);
   }
 
   /**
-   * Writes the newest version that is whole on this host, whoever else is in reach.
+   * Installs the newest proven version whose contents are completely stored on this host. Needs no
+   * quorum.
    *
-   * @throws IOException also if there is none
+   * @throws IOException if there is no such version, or if the installation fails
    */
   SetVersion lastKnown() throws IOException, RefusedException {
     verify();

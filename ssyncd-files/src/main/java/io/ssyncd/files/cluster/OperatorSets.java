@@ -26,12 +26,19 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** What operators ask of the sets of this host. */
+/**
+ * Implements the operator commands for this member's file sets, such as status, publish and
+ * restore.
+ */
 abstract class OperatorSets implements FileSets {
-  /** The sets; null before the node has started. */
+  /** Returns this member's file sets, or null before replication has started. */
   abstract @Nullable HostSets host();
 
-  /** The same, where there is no answer without them. */
+  /**
+   * Returns this member's file sets.
+   *
+   * @throws IllegalStateException if replication has not started
+   */
   final HostSets started() {
     HostSets now = host();
     if (now == null) {
@@ -122,7 +129,10 @@ abstract class OperatorSets implements FileSets {
         : done.thenCompose(version -> failIfIncomplete(version, local.tree().omitted(), dryRun));
   }
 
-  /** Scripts take success to mean that every file is live, so a withheld file is a refusal. */
+  /**
+   * Fails the request if some files were left out of the version, because scripts take success to
+   * mean that every file is live.
+   */
   private static CompletableFuture<SetVersion> failIfIncomplete(
       SetVersion version, List<Withheld> omitted, boolean dryRun) {
     boolean accepted =

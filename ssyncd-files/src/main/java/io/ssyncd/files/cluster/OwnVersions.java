@@ -11,13 +11,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the proposals of this member's live directory across restarts, until their outcome is
- * handled. One that goes live is the base of later edits. If one is rolled back, its author reports
- * all of its changes, whatever the directory holds by then, because users may have made the same
- * changes on other members. Runs on the set's thread.
+ * Tracks, across restarts, the versions that this member proposed from its live directory, until
+ * their outcome is handled. A version that goes live is the base of later edits. If a version is
+ * rolled back, its author reports all of its changes as conflicts, whatever the directory contains
+ * by then, because users may have made the same changes on other members. Runs on the file set's
+ * thread.
  */
 final class OwnVersions {
-  /** Only proposals that wait for a quorum accumulate. The oldest are forgotten beyond this. */
+  /**
+   * The maximum number of tracked proposals; the oldest are dropped first. Proposals accumulate
+   * only while there is no quorum.
+   */
   private static final int MAX_PROPOSALS = 256;
 
   private final String name;
@@ -26,10 +30,10 @@ final class OwnVersions {
   private final Shared shared;
 
   /**
-   * A proposal of the live directory.
+   * A proposal to publish the live directory as a new version.
    *
-   * @param after the newest version in the log at that time
-   * @param held the version that the directory held
+   * @param after the newest version in the log at the time of the proposal
+   * @param held the version that was installed in the directory at that time
    */
   record Proposal(long after, long held, Hash manifest) {}
 
@@ -40,7 +44,10 @@ final class OwnVersions {
     this.shared = shared;
   }
 
-  /** Must precede the proposal. One that is not of the live directory replaces an equal one. */
+  /**
+   * Persists a proposal; call this before proposing it to the Raft log. If {@code live} is false,
+   * the proposal is not tracked, and an equal tracked proposal is removed.
+   */
   void proposing(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(memory.proposals());
     all.removeIf(each -> each.after() == after && each.manifest().equals(manifest));
@@ -50,7 +57,10 @@ final class OwnVersions {
     memory.proposals(all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));
   }
 
-  /** Returns the version that went live from this directory while it held {@code base}, if any. */
+  /**
+   * Returns the live or proven version that this member published while version {@code base} was
+   * installed, or null if there is none.
+   */
   @Nullable SetVersion madeFrom(Versions versions, long base) {
     for (Proposal each : memory.proposals()) {
       SetVersion version = versionOf(versions, each);
@@ -63,7 +73,10 @@ final class OwnVersions {
     return null;
   }
 
-  /** Returns whether such a version may exist although the cluster has forgotten it. */
+  /**
+   * Returns whether a version that this member proposed on top of {@code base} may have been pruned
+   * from the cluster's history.
+   */
   boolean mayBeForgotten(Versions versions, long base) {
     return base != 0
         && versions.of(base) == null
@@ -71,7 +84,10 @@ final class OwnVersions {
             .anyMatch(each -> each.held() == base && versionOf(versions, each) == null);
   }
 
-  /** Reports the versions that were rolled back, and forgets the proposals that are finished. */
+  /**
+   * Reports this member's versions that were rolled back, and stops tracking the proposals that are
+   * finished.
+   */
   void settle() throws IOException {
     Versions versions = shared.table().of(name);
     List<Proposal> pending = new ArrayList<>();
@@ -94,7 +110,9 @@ final class OwnVersions {
     }
     if (version.state() == State.BACK && live != version.number()) {
       SetVersion repair = madeFrom(versions, version.number());
-      if (repair != null) { // No roll-back was possible, so nothing was undone.
+      if (repair
+          != null) { // No rollback was possible and a later version replaced this one, so no edit
+                     // was undone.
         return repair.state() == State.PROVEN;
       }
       SetVersion before = versions.of(version.base());

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The members that hold files, and how their sets stand. Each publishes a digest of its own states;
- * who sees another one than before asks for them. Thread-safe.
+ * Caches the state of the file sets on the other members. Each member publishes a digest of its
+ * states, and this class requests the full states when that digest changes. Thread-safe.
  */
 final class Peers {
   private static final Logger log = LoggerFactory.getLogger(Peers.class);
@@ -35,13 +35,16 @@ final class Peers {
   private volatile Runnable news = () -> {};
   private volatile long sinceNanos = System.nanoTime();
 
-  /** What a member answered, when, and what it had published then. */
+  /**
+   * A member's last response, the time of its arrival, and the state digest that the member had
+   * published at that time.
+   */
   private record Heard(SortedMap<String, MemberState> states, long atNanos, Bytes notice) {}
 
   /**
-   * Of the others nothing is known yet.
+   * Creates an empty cache.
    *
-   * @param own how the sets of this host stand
+   * @param own supplies the state of this member's file sets
    */
   Peers(ClusterLink link, Supplier<SortedMap<String, MemberState>> own, Tuning tuning) {
     this.link = link;
@@ -49,12 +52,17 @@ final class Peers {
     this.tuning = tuning;
   }
 
-  /** Has something run whenever a member has answered. */
+  /** Sets the callback that runs whenever a member has responded with its states. */
   void onNews(Runnable runs) {
     news = runs;
   }
 
-  /** Tells how this host stands, and asks those that have news; all of them if it is urgent. */
+  /**
+   * Publishes this member's state digest, and requests the states of members whose cached states
+   * are outdated.
+   *
+   * @param urgent whether to query all reachable balancers regardless of their digests
+   */
   void poll(boolean urgent) {
     link.publish(Bytes.of(Hash.of(MemberState.encode(own.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -85,7 +93,10 @@ final class Peers {
     var unused = fetch(member, notice).whenComplete((done, error) -> asked.remove(member));
   }
 
-  /** Asks all reachable members now. The future completes when each has responded or failed. */
+  /**
+   * Requests the file set states of all reachable balancers now. The future completes when every
+   * request has succeeded or failed.
+   */
   CompletableFuture<Void> refresh() {
     return CompletableFuture.allOf(
         link.members().stream()
@@ -104,7 +115,7 @@ final class Peers {
             });
   }
 
-  /** Returns the names of the sets that any member holds, including this one. */
+  /** Returns the names of the file sets that any member holds, including this member. */
   SortedSet<String> setNames() {
     SortedSet<String> names = new TreeSet<>();
     link.members().forEach(member -> names.addAll(states(member).keySet()));
@@ -123,31 +134,40 @@ final class Peers {
     }
   }
 
-  /** From now on it counts again for how long somebody is silent: nobody was asked before. */
+  /**
+   * Restarts the timeout after which a silent member counts as absent. Call this when polling
+   * resumes after a pause.
+   */
   void forgive() {
     sinceNanos = System.nanoTime();
   }
 
-  /** How a set stands on a member; null if it does not hold it, or was never heard. */
+  /**
+   * Returns the state of a file set on a member, or null if the member lacks the file set or has
+   * never reported.
+   */
   @Nullable MemberState state(ClusterLink.Member member, String set) {
     return states(member).get(set);
   }
 
-  /** Whether it has told anything of its sets. */
+  /**
+   * Returns whether the member has ever reported the state of its file sets. Always true for this
+   * member.
+   */
   boolean isHeard(ClusterLink.Member member) {
     return member.self() || heard.containsKey(member.name());
   }
 
-  /** Returns the sets that a member last reported, by name. */
+  /** Returns the file set states that a member last reported, by file set name. */
   SortedMap<String, MemberState> states(ClusterLink.Member member) {
     Heard last = heard.get(member.name());
     return member.self() ? own.get() : last == null ? Collections.emptySortedMap() : last.states;
   }
 
   /**
-   * The members that are to hold a set, whether in reach or not.
+   * Returns the members that are configured to hold a file set, whether reachable or not.
    *
-   * @param set null if this host does not hold it
+   * @param set null if this member lacks the file set; all balancers are then returned
    */
   static List<ClusterLink.Member> members(ClusterLink link, @Nullable FileSet set) {
     return link.members().stream()
@@ -158,7 +178,10 @@ final class Peers {
         .toList();
   }
 
-  /** Those of them that are waited for: not those that are away, or do not know the set. */
+  /**
+   * Returns the members that a new version must wait for. Omits members that have been silent for
+   * too long or do not have the file set configured.
+   */
   List<ClusterLink.Member> present(String name, @Nullable FileSet set) {
     return members(link, set).stream()
         .filter(member -> member.self() || !isAway(member.name()))

@@ -10,9 +10,15 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.function.Consumer;
 
-/** Fetches, stages and checks one version at a time on this member. Runs on the set's thread. */
+/**
+ * Fetches, stages and checks one version of a file set at a time on this member. Runs on the file
+ * set's thread.
+ */
 final class Preparation {
-  /** A disk that fails this often in a row refuses the version, so that no member waits for it. */
+  /**
+   * After this many consecutive write failures, this member rejects the version, so that the other
+   * members stop waiting.
+   */
   private static final int MAX_WRITE_FAILURES = 3;
 
   private final String name;
@@ -30,11 +36,11 @@ final class Preparation {
   private long accepted;
 
   /**
-   * Creates it with no version staged.
+   * Creates a preparer with no version staged.
    *
-   * @param report publishes this member's state to the others
-   * @param onAcceptedVersionFailed receives the refusal of a version that this member had accepted
-   *     and cannot stage again
+   * @param report publishes this member's state to the other members
+   * @param onAcceptedVersionFailed called if this member cannot stage a version again after having
+   *     accepted it
    */
   Preparation(
       LocalTree tree,
@@ -55,16 +61,19 @@ final class Preparation {
     return progress;
   }
 
-  /** Records that nothing usable is staged, because a switch has consumed or damaged it. */
+  /**
+   * Records that no usable version is staged, because a version switch has consumed or damaged the
+   * staged files.
+   */
   void reset() {
     progress = Progress.NONE;
   }
 
   /**
-   * Prepares a version, unless it is ready already.
+   * Fetches, stages and checks a version, unless it is already prepared.
    *
-   * @param keepOutgoing stores the live version's contents that the given manifest lacks, for a
-   *     roll-back
+   * @param keepOutgoing stores the live version's contents that the given manifest lacks, so that a
+   *     rollback is possible
    */
   void prepare(SetVersion version, Consumer<Contents.Named> keepOutgoing)
       throws IOException, RefusedException {
@@ -89,7 +98,8 @@ final class Preparation {
       progress = Progress.refused(number, Shared.reason(e));
       throw e;
     } catch (IOException e) {
-      // The caller retries, because a member with the contents may return in time.
+      // The caller retries, because a member that has the file contents may become reachable in
+      // time.
       progress = Progress.working(number, progress.done(), Shared.reason(e));
       throw e;
     }
@@ -113,9 +123,10 @@ final class Preparation {
   }
 
   private void working(long version, int done) {
-    // The last attempt's error stays, as the reason in case this attempt times out.
+    // Keep the previous attempt's error, so that it can be reported if this attempt times out.
     progress = Progress.working(version, done, progress.version() == version ? progress.why() : "");
-    // A report reads the disk, and the leader polls only once per tick.
+    // Report at most once per tick, because a report reads the disk and the leader polls no more
+    // often.
     if (done == 0 || System.nanoTime() - reportedNanos > shared.tuning().tick().toNanos()) {
       reportedNanos = System.nanoTime();
       report.run();
@@ -142,7 +153,7 @@ final class Preparation {
     }
   }
 
-  /** Discards the staged version unless it is the wanted one. */
+  /** Deletes the staged version unless its number is {@code wanted}. */
   void discardUnless(long wanted) throws IOException {
     long last = progress.version();
     if (last != 0 && last != wanted) {

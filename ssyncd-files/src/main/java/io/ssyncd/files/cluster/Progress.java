@@ -5,12 +5,12 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 
 /**
- * How far a member is with something that takes longer than an answer may: it is begun, then asked
- * for again and again.
+ * A member's progress in a slow operation on a file set version, such as staging or reloading. The
+ * leader polls this value.
  *
- * @param version with which one
- * @param done how much of it, by a measure that only grows: who gets on is waited for
- * @param why of what was refused, in words; else empty
+ * @param version the version being processed
+ * @param done a counter of completed work; the leader keeps waiting while it grows
+ * @param why the reason for a refusal or for the last failed attempt; otherwise empty
  */
 record Progress(long version, State state, int done, String why) {
   Progress {

@@ -8,21 +8,24 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What this host's live tree was when it was proposed: the version that comes of it is there
- * already, and what has been edited since is newer. An equal version of somebody else, or a later
- * one, is not: the tree may have gone back meanwhile. Not thread-safe.
+ * Remembers the versions that this member has recently proposed. A version proposed from the live
+ * directory is already installed, and edits made since the proposal are newer than that version.
+ * This does not hold for an identical version from another member or a later proposal, because the
+ * directory may have been reverted meanwhile. Not thread-safe.
  */
 final class Proposals {
   private final String self;
 
   private final Map<Proposal, ProposalSource> all = new HashMap<>();
 
-  /** Of edits that were undone here since: the log may yet commit one, once it has a majority. */
+  /**
+   * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
+   * is available.
+   */
   private final Set<Proposal> withdrawn = new HashSet<>();
 
   private record Proposal(long after, Hash manifest) {}
 
-  /** None yet, of this member. */
   Proposals(String self) {
     this.self = self;
   }
@@ -39,24 +42,27 @@ final class Proposals {
     withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
   }
 
-  /** What was proposed of the live tree so far is not wanted any more. */
+  /** Marks all earlier proposals of the live directory as cancelled. */
   void withdraw() {
     all.entrySet().stream()
         .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));
   }
 
-  /** Whether a version came of such a one. */
+  /** Returns whether a version resulted from a cancelled proposal. */
   boolean isWithdrawn(Versions now, SetVersion version) {
     return withdrawn.stream().anyMatch(each -> cameOf(now, version, each));
   }
 
-  /** Whether a version came of the live tree. */
+  /** Returns whether this member proposed the version from its live directory. */
   boolean made(Versions now, SetVersion version) {
     return cameOf(now, version, ProposalSource.LIVE_DIRECTORY);
   }
 
-  /** Whether this host made a version of another directory, or of an older version. */
+  /**
+   * Returns whether this member proposed the version from another directory, or by restoring an
+   * older version.
+   */
   boolean broughtIn(Versions now, SetVersion version) {
     return cameOf(now, version, ProposalSource.IMPORTED);
   }
@@ -72,7 +78,10 @@ final class Proposals {
         && version.equals(now.following(proposal.after()));
   }
 
-  /** Another version is live: what was edited before that came into one, or was put aside. */
+  /**
+   * Forgets the proposals after a version switch. Earlier edits are by then either in a version or
+   * in conflict copies.
+   */
   void clear() {
     all.clear();
   }

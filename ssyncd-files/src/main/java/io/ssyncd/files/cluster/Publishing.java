@@ -23,7 +23,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Has what is on this host become a version of its set. On the set's thread. */
+/** Publishes files of this member as a new version of a file set. Runs on the file set's thread. */
 final class Publishing {
   private final LocalTree tree;
   private final String name;
@@ -36,22 +36,27 @@ final class Publishing {
   private final List<Waiting> waiting = new ArrayList<>();
   private int proposed;
 
-  /** A version that somebody on this host waits for, since when. */
+  /** A committed version whose outcome a local caller awaits, and the time of its proposal. */
   private record Awaited(long number, long sinceNanos) {}
 
-  /** A request that begins anew after the version that was on its way. */
+  /** A publish request that is retried once the version in progress has finished. */
   private record Waiting(long after, Runnable again, CompletableFuture<SetVersion> done) {}
 
-  /** Makes a tree ready for others. */
+  /**
+   * Stores a directory's contents so that other members can fetch them, and returns the directory's
+   * manifest.
+   */
   @FunctionalInterface
   private interface Collecting {
     Manifest after(Manifest before) throws IOException, RefusedException;
   }
 
   /**
-   * Runs what comes later by {@code onSet}.
+   * Creates the publisher.
    *
-   * @param objection why nobody may publish now; empty if everybody may
+   * @param objection supplies the reason why publishing is blocked, or an empty string if it is
+   *     allowed
+   * @param onSet runs callbacks on the file set's thread
    */
   Publishing(
       LocalTree tree,
@@ -86,7 +91,7 @@ final class Publishing {
     publish(collecting, source, new Options(note, dryRun), done);
   }
 
-  /** The same of the edits that the last scan found. */
+  /** Publishes the edits that the last scan of the live directory found. */
   void publishScanned(CompletableFuture<SetVersion> done) {
     publish(tree::collectScanned, ProposalSource.LIVE_DIRECTORY, Options.install(""), done);
   }
@@ -146,7 +151,7 @@ final class Publishing {
                     + number
                     + " is not in the history. Run ssyncdctl files history to list the versions");
       }
-      // Others will ask this host first.
+      // Fetch the contents now, because the other members will request them from this member first.
       shared
           .contents()
           .adding(
@@ -188,11 +193,11 @@ final class Publishing {
   }
 
   /**
-   * The versions, if this host may add one: only who has held the cluster's can mean to change it,
-   * so that a new or emptied host empties no other.
+   * Returns the version history if this member may publish now. A member must have applied the
+   * current version first, so that a new or emptied host cannot empty the others.
    *
-   * @param again is run later if one is on its way that is this host's own, or that it holds
-   *     already: null is returned then
+   * @param again run later if the version in progress was proposed by this member or is already
+   *     installed here; null is returned in that case
    */
   private @Nullable Versions open(Runnable again, CompletableFuture<SetVersion> done)
       throws RefusedException {
@@ -217,8 +222,9 @@ final class Publishing {
   }
 
   /**
-   * Whether this host holds the current version, or one that came after it and was taken back: the
-   * way back may be barred, if a new service refuses its old configuration.
+   * Returns whether this member has the current version installed, or a successor that was rolled
+   * back. The rollback itself may be impossible, for example if an upgraded service rejects its old
+   * configuration.
    */
   private boolean hasHeld(Versions now) {
     SetVersion live = now.of(tree.live());
@@ -226,7 +232,10 @@ final class Publishing {
         || live != null && live.state() == State.BACK && live.base() == now.currentNumber();
   }
 
-  /** For good to a version that this host had not seen; after any other it is this one's turn. */
+  /**
+   * Defers a request until the version in progress has finished. Rejects the request instead if
+   * that version comes from another member and is not installed here.
+   */
   private void yieldTo(SetVersion first, Runnable again, CompletableFuture<SetVersion> done)
       throws RefusedException {
     if (!first.author().equals(shared.self()) && first.number() != tree.live()) {
@@ -293,7 +302,10 @@ final class Publishing {
     }
   }
 
-  /** Tells those who wait what became of their versions. */
+  /**
+   * Completes the publish requests whose versions have reached a final state, and resumes deferred
+   * requests.
+   */
   void tell() {
     Versions now = shared.table().of(name);
     Map.copyOf(awaited).forEach((done, its) -> tell(now.of(its.number()), its, done));
@@ -303,11 +315,19 @@ final class Publishing {
       ready.forEach(next -> begin(next, now.of(next.after())));
     }
     if (isIdle()) {
-      shared.contents().unpin(name, "published"); // a version names it, or none will
+      shared
+          .contents()
+          .unpin(
+              name,
+              "published"); // The contents are now either referenced by a version or no longer
+                            // needed.
     }
   }
 
-  /** A roll-back of the previous version may have displaced the edits that were to be published. */
+  /**
+   * Resumes a deferred request. Rejects it if the preceding version was rolled back, because the
+   * rollback may have removed the edits to be published.
+   */
   private void begin(Waiting next, @Nullable SetVersion before) {
     if (before != null && before.state() == State.BACK) {
       refused(
@@ -342,7 +362,7 @@ final class Publishing {
     }
   }
 
-  /** Whether nobody waits for anything. */
+  /** Returns whether no publish request is pending. */
   boolean isIdle() {
     return proposed == 0 && awaited.isEmpty() && waiting.isEmpty();
   }

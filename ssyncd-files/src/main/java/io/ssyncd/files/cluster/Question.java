@@ -12,43 +12,51 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What members ask each other of their sets: kind u8 | set | number i64 | manifest[32] | n u8 |
- * hash[32][n].
+ * A request about file sets from one member to another. The wire format is: kind u8 | set | number
+ * i64 | manifest[32] | n u8 | hash[32][n].
  *
- * @param number an offset, or a version
- * @param manifest that names the contents
- * @param hashes of the contents, or of the manifest itself
+ * @param number a byte offset or a version number, depending on the kind
+ * @param manifest the hash of the manifest that references the requested contents
+ * @param hashes the hashes of the requested contents, or of the manifest itself
  */
 record Question(Kind kind, String set, long number, Hash manifest, List<Hash> hashes) {
-  /** The most that an answer has of some contents: larger ones would hold heartbeats up. */
+  /**
+   * The maximum amount of file content in one response. Larger responses would delay Raft
+   * heartbeats.
+   */
   static final int CHUNK_BYTES = 64 * 1024;
 
-  /** The most contents that are asked for at once. */
+  /** The maximum number of file contents in one request. */
   static final int MOST_WHOLE = 255;
 
   private static final Hash NONE = Hash.of(new byte[0]);
 
   enum Kind {
-    /** How all sets stand there: {@link MemberState}. */
+    /** Requests the {@link MemberState} of all of the member's file sets. */
     STATES,
-    /** A piece of some contents, shorter than {@link #CHUNK_BYTES} at their end alone. */
+    /**
+     * Requests one chunk of a file's content. Only the last chunk is shorter than {@link
+     * #CHUNK_BYTES}.
+     */
     CHUNK,
-    /** Has a version's service reload; what came of it is among the states. */
+    /**
+     * Makes the member reload its service for a version. The member reports the result in its file
+     * set state.
+     */
     RELOAD,
     /**
-     * Has all files read again, and answers that member's time, i64: its {@link MemberState#readMs}
-     * is no less when it is done.
+     * Makes the member read all files again. The response is the member's current time (i64); the
+     * scan is done once {@link MemberState#readMs} has reached that time.
      */
     VERIFY,
     /**
-     * Some contents, whole, for ten thousand small files would wait ten thousand times: of the
-     * first of those asked for, as many as fit into {@link #CHUNK_BYTES}, each after its length
-     * u16.
+     * Requests several small files in one round trip. The response contains as many of the first
+     * requested contents as fit into {@link #CHUNK_BYTES}, each preceded by its length (u16).
      */
     WHOLE,
     /**
-     * Dismisses the set's preserved copies, and returns their number, i32. Release 1.0.0 reports no
-     * copies, so it is never sent this.
+     * Dismisses the file set's conflict copies; the response is their number (i32). Release 1.0.0
+     * reports no copies, so it never receives this request.
      */
     DISMISS
   }
@@ -73,7 +81,7 @@ record Question(Kind kind, String set, long number, Hash manifest, List<Hash> ha
     return new Question(Kind.DISMISS, set, 0, NONE, List.of());
   }
 
-  /** Of any number of contents; it is for the first of them. */
+  /** Creates a request for the complete contents of the first {@link #MOST_WHOLE} hashes. */
   static Question whole(String set, Hash manifest, List<Hash> hashes) {
     return new Question(
         Kind.WHOLE, set, 0, manifest, hashes.subList(0, Math.min(MOST_WHOLE, hashes.size())));
@@ -91,7 +99,7 @@ record Question(Kind kind, String set, long number, Hash manifest, List<Hash> ha
         out.write(hash.bytes().toArray());
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // memory does not fail
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
     }
     return Bytes.of(bytes.toByteArray());
   }

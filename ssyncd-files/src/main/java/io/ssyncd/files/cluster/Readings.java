@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Has members read all files of a set again, and waits for that without blocking. */
+/** Makes members read all files of a file set again, and waits for them asynchronously. */
 final class Readings {
   private static final Duration MOST = Duration.ofMinutes(2);
 
@@ -20,7 +20,10 @@ final class Readings {
     this.local = local;
   }
 
-  /** Done when all of these have that are in reach and hold the set. */
+  /**
+   * Returns a future that completes when all given members have rescanned their files. Skips
+   * members that are unreachable or lack the file set.
+   */
   CompletableFuture<Void> read(List<ClusterLink.Member> members) {
     return CompletableFuture.allOf(
         members.stream()
@@ -34,7 +37,9 @@ final class Readings {
             .toArray(CompletableFuture[]::new));
   }
 
-  /** When it began, by the member's clock. */
+  /**
+   * Starts a rescan on a member, and returns the start time in milliseconds by that member's clock.
+   */
   private CompletableFuture<Long> begin(ClusterLink.Member member) {
     byte[] question = Question.verify(local.name()).encode().toArray();
     CompletableFuture<byte[]> answer =

@@ -90,7 +90,8 @@ final class ServiceReloader {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
       }
-      // A writer may still complete the edits. Give up well before the leader does.
+      // A program may still be writing the edited files, so wait, but for much less than the
+      // leader's reload timeout.
       long timeoutNanos = shared.tuning().reloadMost().toNanos() / 4;
       if ((e.isBusy() || !tree.isSettled())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
@@ -113,7 +114,7 @@ final class ServiceReloader {
     try {
       return ManifestCodec.digest(tree.read());
     } catch (RefusedException e) {
-      return null; // The directory holds something that no version has.
+      return null; // The directory contains a file that no version may contain.
     }
   }
 

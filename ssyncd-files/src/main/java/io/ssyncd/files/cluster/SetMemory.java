@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What this host has to know of a set after a restart, beside its tree: a small file. Without it
- * the service reads its files once more than it had to. Used by one thread.
+ * A small properties file with the local state of a file set that must survive a restart. If the
+ * file is lost, the service is reloaded once more than necessary. Not thread-safe.
  */
 final class SetMemory {
   private static final Logger log = LoggerFactory.getLogger(SetMemory.class);
@@ -36,7 +36,7 @@ final class SetMemory {
   private final Path file;
   private Properties lines = new Properties();
 
-  /** As that file has it, if it is there. */
+  /** Loads the state from the file. The state is empty if the file is missing or unreadable. */
   SetMemory(Path file) {
     this.file = file;
     if (Files.exists(file)) {
@@ -49,7 +49,7 @@ final class SetMemory {
     }
   }
 
-  /** The version that the service has read last; 0 if that is not known. */
+  /** Returns the version that the service last reloaded, or 0 if it is unknown. */
   long reloaded() {
     return number(RELOADED);
   }
@@ -60,7 +60,10 @@ final class SetMemory {
     write(next);
   }
 
-  /** The last version with this member's edits, until it is known to be proven; otherwise 0. */
+  /**
+   * Returns the last version that contains this member's edits and is not yet known to be proven,
+   * or 0 if there is none.
+   */
   long unproven() {
     return number(UNPROVEN);
   }
@@ -74,15 +77,18 @@ final class SetMemory {
   }
 
   /**
-   * The manifest of a version that this host held or was about to hold last; null of another one.
-   * The cluster may have forgotten it while this host was away.
+   * Returns the manifest hash of the source or target version of the last switch, or null for any
+   * other version. The cluster may have pruned that version while this member was offline.
    */
   @Nullable Hash manifest(long version) {
     String hash = lines.getProperty(MANIFEST + version);
     return hash == null ? null : new Hash(Bytes.of(HexFormat.of().parseHex(hash)));
   }
 
-  /** Before one version takes the place of another, which alone is remembered beside it. */
+  /**
+   * Persists the target's manifest hash before a version switch. Only the hashes of the source and
+   * target versions are kept.
+   */
   void switching(long from, long to, Hash manifest) throws IOException {
     Properties next = copy();
     next.keySet()
@@ -122,7 +128,10 @@ final class SetMemory {
     }
   }
 
-  /** Returns the members that last reported this selection: see {@link Agreement}. */
+  /**
+   * Returns the members that last reported this hash of the {@code exclude} and {@code only}
+   * settings. See {@link Agreement}.
+   */
   Set<String> agreed(int selection) {
     return lines.stringPropertyNames().stream()
         .filter(
@@ -159,7 +168,10 @@ final class SetMemory {
     return copy;
   }
 
-  /** What could not be written is not remembered: it is tried again. */
+  /**
+   * Replaces the file atomically. The in-memory state changes only after a successful write, so a
+   * failed update is retried.
+   */
   private void write(Properties all) throws IOException {
     if (all.equals(lines)) {
       return;

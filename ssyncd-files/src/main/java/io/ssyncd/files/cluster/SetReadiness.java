@@ -13,11 +13,15 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Reports for each file set whether this member holds the live version. The reasons contain neither
- * file names nor the output of programs, because they appear on the status page. Thread-safe.
+ * Reports for each file set whether this member has the current version installed. The reasons
+ * contain neither file names nor program output, because they appear on the status page.
+ * Thread-safe.
  */
 final class SetReadiness {
-  /** Since when this member has differed from the cluster while it held {@code version}. */
+  /**
+   * The time since which this member has differed from the cluster while {@code version} was
+   * installed.
+   */
   private record Lag(long version, boolean deliberate, long sinceNanos) {}
 
   private final HostSets sets;
@@ -27,7 +31,10 @@ final class SetReadiness {
     this.sets = sets;
   }
 
-  /** A difference is reported only after {@link Readiness#MAX_DELAY}, as each edit causes one. */
+  /**
+   * Returns the readiness of each file set. A difference from the cluster is reported only after
+   * {@link Readiness#MAX_DELAY}, because every edit causes a brief difference.
+   */
   synchronized Map<String, Readiness> bySubject(long nowNanos) {
     Map<String, Readiness> subjects = new TreeMap<>();
     for (LocalSet local : sets.all().values()) {
@@ -58,7 +65,10 @@ final class SetReadiness {
     return subjects;
   }
 
-  /** Returns the sets that another member configures for all balancers, but this one lacks. */
+  /**
+   * Returns the file sets that another member configures for all balancers, but that this member's
+   * configuration lacks.
+   */
   private Set<String> forgottenSets() {
     List<ClusterLink.Member> balancers = Peers.members(sets.shared().link(), null);
     if (balancers.stream().noneMatch(ClusterLink.Member::self)) {

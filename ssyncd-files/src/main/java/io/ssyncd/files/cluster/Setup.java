@@ -15,13 +15,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How a member has set a set up, as far as others compare that: value i32 of each key | directory.
+ * A digest of a member's settings for a file set, which the members compare. The wire format is one
+ * i32 for each setting, followed by the directory ID.
  *
- * @param values a hash of each key's, in the order of {@link #KEYS}
- * @param directory the same for members that use one directory of one host; empty if unknown
+ * @param values a hash of each setting's value, in the order of {@link #KEYS}
+ * @param directory an ID that is equal for members that share one directory on one host; empty if
+ *     unknown
  */
 record Setup(List<Integer> values, String directory) {
-  /** The two keys share one value, so that 1.0.0 sees {@code only} as a different exclude. */
+  /**
+   * The settings {@code exclude} and {@code only} share one hash, so that release 1.0.0 sees {@code
+   * only} as a difference in {@code exclude}.
+   */
   static final String SELECTION = "exclude or only";
 
   private static final Logger log = LoggerFactory.getLogger(Setup.class);
@@ -29,7 +34,7 @@ record Setup(List<Integer> values, String directory) {
   private static final List<String> KEYS =
       List.of("path", "members", "check", "reload", "collect", SELECTION, "settle", "keep");
 
-  /** Without a look at the disk. */
+  /** Hashes the settings without accessing the disk. The directory ID is left empty. */
   static Setup of(FileSet set) {
     return new Setup(
         Stream.of(
@@ -46,14 +51,20 @@ record Setup(List<Integer> values, String directory) {
         "");
   }
 
-  /** The order of patterns has no effect, but 1.0.0 compares it, so it counts without only. */
+  /**
+   * Returns the patterns to hash. Their order has no effect, but release 1.0.0 compares it, so they
+   * are sorted only if the setting {@code only} is used.
+   */
   private static List<?> patterns(FileSet set) {
     return set.only().isEmpty()
         ? set.exclude()
         : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));
   }
 
-  /** The same, with the directory that is at a path now. */
+  /**
+   * Returns a copy that also identifies the directory at {@code path}, by boot ID, device and
+   * inode.
+   */
   Setup at(Path path) {
     try {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
@@ -64,7 +75,7 @@ record Setup(List<Integer> values, String directory) {
     }
   }
 
-  /** The keys that another member has other values of. */
+  /** Returns the names of the settings whose values differ on the other member. */
   List<String> differences(Setup other) {
     return IntStream.range(0, KEYS.size())
         .filter(key -> !values.get(key).equals(other.values.get(key)))
@@ -72,12 +83,15 @@ record Setup(List<Integer> values, String directory) {
         .toList();
   }
 
-  /** Returns whether {@code members} is empty, so that every balancer is meant to hold the set. */
+  /**
+   * Returns whether the setting {@code members} is empty, which means that every balancer should
+   * hold the file set.
+   */
   boolean isForAllBalancers() {
     return values.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
   }
 
-  /** Returns the hash of {@code exclude} and {@code only}. */
+  /** Returns the hash of the settings {@code exclude} and {@code only}. */
   int selection() {
     return values.get(KEYS.indexOf(SELECTION));
   }

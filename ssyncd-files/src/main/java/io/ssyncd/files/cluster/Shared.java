@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all sets of this host use.
+ * The collaborators that all file sets of this member share.
  *
  * @param self this member's name
  */
@@ -25,18 +25,23 @@ record Shared(
     Fetch fetch,
     Counters counters,
     Tuning tuning) {
-  /** Longer than the log waits for an answer. */
+  /** The timeout for requests to other members. It exceeds the Raft log's own request timeout. */
   private static final int MOST_SECONDS = 15;
 
   /**
-   * Waits until the table is as new as anybody's. After a restart the log is applied once more, and
-   * shows what was current long ago; and who is cut off knows no better.
+   * Waits until this member has applied all committed log entries (Raft paper, section 8). The
+   * version table may otherwise be stale, during the log replay after a restart or in a network
+   * partition.
    */
   void catchUp() throws IOException {
     long unused = await(link.barrier());
   }
 
-  /** Waits for what other members say; what they refuse is an {@link IOException}. */
+  /**
+   * Waits for a response from another member.
+   *
+   * @throws IOException if the request fails or times out
+   */
   static <T> T await(CompletableFuture<T> answer) throws IOException {
     try {
       return answer.get(MOST_SECONDS, TimeUnit.SECONDS);
@@ -50,7 +55,10 @@ record Shared(
     }
   }
 
-  /** What a future failed with, without what futures wrap around it. */
+  /**
+   * Returns the cause of a future's failure, without the {@code CompletionException} or {@code
+   * ExecutionException} wrapper.
+   */
   static Throwable cause(@Nullable Throwable error) {
     Throwable cause = error == null ? null : error.getCause();
     if (cause != null
@@ -62,7 +70,7 @@ record Shared(
         : error;
   }
 
-  /** The same in words. */
+  /** Returns the error message for a failure, after unwrapping the exceptions that futures add. */
   static String reason(@Nullable Throwable error) {
     Throwable cause = cause(error);
     return cause.getMessage() == null ? cause.toString() : ErrorText.of(cause);

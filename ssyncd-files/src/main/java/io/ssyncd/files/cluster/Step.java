@@ -11,8 +11,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * What is proposed of a set: the entries of {@link VersionTable}. Text as {@link
- * DataOutputStream#writeUTF} has it:
+ * A Raft log entry that changes a file set's versions in the {@link VersionTable}. Strings are
+ * encoded by {@link DataOutputStream#writeUTF}.
  *
  * <pre>
  * entry: version u8 = 1 | type u8 | set | by type
@@ -23,33 +23,34 @@ import java.io.UncheckedIOException;
 sealed interface Step {
   int FORMAT = 1;
 
-  /** The most of a note, and of a reason, in characters. */
+  /** The maximum length of a note or a reason, in characters. */
   int MAX_TEXT = 300;
 
-  /** The most versions that a set keeps. */
+  /** The maximum number of versions that a file set keeps. */
   int MAX_KEEP = 100;
 
   String set();
 
-  /** As much of a text as travels. */
+  /** Truncates a string to {@link #MAX_TEXT} characters. */
   static String cut(String text) {
     return text.length() <= MAX_TEXT ? text : text.substring(0, MAX_TEXT - 3) + "...";
   }
 
   /**
-   * A new version, to be prepared and checked by all.
+   * Adds a new version, which all members then stage and check.
    *
-   * @param after the newest version that its author knew: whoever proposes second knew too little
-   * @param keep how many versions the set keeps, by its author's configuration
+   * @param after the newest version that the author knew; the entry is rejected if another version
+   *     was added since
+   * @param keep how many versions the file set keeps, according to the author's configuration
    */
   record Stage(
       String set, long after, Hash manifest, String author, String note, int keep, boolean dryRun)
       implements Step {}
 
   /**
-   * What becomes of a version.
+   * Moves an existing version to a new state.
    *
-   * @param why in words; empty if nothing is to be said
+   * @param why the reason to show to operators; may be empty
    */
   record Move(String set, long version, SetVersion.State to, String why) implements Step {
     public Move {
@@ -76,7 +77,7 @@ sealed interface Step {
     }
   }
 
-  /** The bytes of an entry. */
+  /** Serialises this entry for the Raft log. */
   default Bytes encode() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {
@@ -98,16 +99,17 @@ sealed interface Step {
         out.writeUTF(move.why);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // of text that is too long
+      throw new UncheckedIOException(e); // This happens only if a string is too long to encode.
     }
     return Bytes.of(bytes.toByteArray());
   }
 
   /**
-   * Reads an entry.
+   * Decodes a log entry.
    *
-   * @throws IOException if it is damaged, which it is on every member
-   * @throws IllegalStateException if it is of a newer release: this member cannot go on
+   * @throws IOException if the entry is malformed; every member then reaches the same result
+   * @throws IllegalStateException if the entry has the format of a newer release, so that this
+   *     member cannot continue
    */
   static Step decode(byte[] entry) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(entry));

@@ -7,9 +7,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Whether sessions come, or other records: whether those of the table have changed lately. The
- * log's index would not tell, for notices and versions move it too. Thread-safe; may be asked
- * often.
+ * Detects whether any replicated record has changed within the last second. It compares digests,
+ * because the log index also advances for entries that contain no records. Thread-safe, and cheap
+ * to call often.
  */
 final class Traffic implements BooleanSupplier {
   private static final Duration LOOK = Duration.ofMillis(100);

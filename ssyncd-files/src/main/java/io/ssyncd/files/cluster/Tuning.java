@@ -3,17 +3,18 @@ package io.ssyncd.files.cluster;
 import java.time.Duration;
 
 /**
- * What is not configured, for tests to shorten.
+ * The intervals and timeouts of file set replication. Operators cannot configure them; tests
+ * shorten them.
  *
- * @param tick how often the leader decides, and asks, while a version is on its way
- * @param look how often a thread looks for what nobody tells it, such as what is to be tried again
- * @param statesEvery how often members ask each other when nothing happens
- * @param away a member that was silent for so long is not waited for
- * @param prepareMost a version is dropped that is not ready everywhere, and has not got on for so
- *     long
- * @param reloadMost a reload that takes longer has failed
- * @param retry before something is tried again that is out of reach
- * @param retryRefused before a check or a reload runs again that failed
+ * @param tick how often the leader polls the members while a version is being rolled out
+ * @param look how often a file set's thread checks for work that no event signals, such as retries
+ * @param statesEvery how often idle members request each other's state
+ * @param away how long a member may be silent before rollouts stop waiting for it
+ * @param prepareMost how long a version's preparation may make no progress before the version is
+ *     dropped
+ * @param reloadMost the time after which a service reload counts as failed
+ * @param retry the delay before retrying after an I/O or network failure
+ * @param retryRefused the delay before retrying a failed check or reload command
  */
 record Tuning(
     Duration tick,
@@ -25,7 +26,7 @@ record Tuning(
     Duration retry,
     Duration retryRefused) {
 
-  /** For production. */
+  /** The timings used in production. */
   static final Tuning DEFAULTS =
       new Tuning(
           Duration.ofMillis(50),

@@ -111,12 +111,18 @@ final class VersionInstaller {
     rollbackCopy.keepAll(liveManifest(), hash -> true);
   }
 
-  /** Interrupts a thread once no switch is in progress. Any thread may call it. */
+  /**
+   * Interrupts the given thread as soon as no version switch is in progress. Any thread may call
+   * this method.
+   */
   void interrupt(Thread thread) {
     versionSwitch.interrupt(thread);
   }
 
-  /** Returns the manifest of a version that is or was live here, or null if it is unknown. */
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
   @Nullable Hash manifestOf(long version) {
     return versionSwitch.manifestOf(version);
   }

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Switches the live directory to a prepared version, and decides whether the outgoing version's
- * files must be preserved as this member's edits. Runs on the set's thread.
+ * Switches the live directory to a prepared version, and decides whether the previous version's
+ * files must be saved as conflict copies. Runs on the file set's thread.
  */
 final class VersionSwitch {
   private static final Logger log = LoggerFactory.getLogger(VersionSwitch.class);
@@ -33,7 +33,10 @@ final class VersionSwitch {
   /** Held during a switch, so that no interrupt leaves the directory between two versions. */
   private final Lock switching = new ReentrantLock();
 
-  /** The live version if this member made it with {@code --from} or a restore; otherwise 0. */
+  /**
+   * The installed version if this member published it with {@code --from} or by a restore;
+   * otherwise 0.
+   */
   private long imported;
 
   VersionSwitch(
@@ -64,7 +67,10 @@ final class VersionSwitch {
     }
   }
 
-  /** Interrupts a thread once no switch is in progress. Any thread may call it. */
+  /**
+   * Interrupts the given thread as soon as no version switch is in progress. Any thread may call
+   * this method.
+   */
   void interrupt(Thread thread) {
     switching.lock();
     try {
@@ -76,19 +82,22 @@ final class VersionSwitch {
 
   private void switchNow(SetVersion next, Cause cause) throws IOException {
     if (tree.live() == 0) {
-      memory.reloaded(0); // it may have begun with an empty directory
+      memory.reloaded(
+          0); // The service may have started with an empty directory, so force a reload.
     }
     long base = tree.resume();
     Versions versions = shared.table().of(name);
     SetVersion own = ownVersions.madeFrom(versions, base);
-    // Reverts may look like unedited files if the proposal cannot serve as the base: the cluster
-    // has forgotten it, or the directory has no version and may be on another disk.
+    // A locally reverted file looks unedited if this member's own proposal cannot serve as the
+    // merge base. That happens if the cluster has pruned the proposed version, or if the directory
+    // has no version and may be on another disk.
     boolean inDoubt = base == 0 ? own != null : ownVersions.mayBeForgotten(versions, base);
     if (base == 0) {
       own = null;
     }
     if (own != null && own.number() < next.number()) {
-      // This member missed its own version. Edits made since the proposal are based on it.
+      // This member never recorded its own version as installed. Edits made since the proposal are
+      // based on that version.
       Manifest proposed = shared.fetch().manifest(name, own.manifest(), "").manifest();
       memory.switching(base, own.number(), own.manifest());
       tree.acknowledge(own.number(), proposed);
@@ -103,7 +112,10 @@ final class VersionSwitch {
             && !made
             && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
     if (duplicate && !preserveBase) {
-      memory.unproven(next.number()); // A crash during the switch must not lose this.
+      memory.unproven(
+          next
+              .number()); // Persist this before the switch, so that it survives a crash during the
+                          // switch.
     }
     memory.switching(base, next.number(), next.manifest());
     boolean aside = false;
@@ -137,8 +149,8 @@ final class VersionSwitch {
   }
 
   /**
-   * Returns whether the directory holds files that were edited on this member and never proven.
-   * They are in no version that counts, so a switch must preserve them like edits.
+   * Returns whether the directory contains this member's edits from a version that was never
+   * proven. A switch must preserve those files like unpublished edits.
    */
   private boolean holdsUnprovenEdits(Versions versions, long base) {
     SetVersion held = versions.of(base);
@@ -165,7 +177,11 @@ final class VersionSwitch {
         && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
   }
 
-  /** Compares the directory with two versions. In doubt there is an edit, which costs a copy. */
+  /**
+   * Returns whether {@code detector} finds a local edit that duplicates a change between the two
+   * versions. Returns true if the comparison fails, because a false positive only costs a conflict
+   * copy.
+   */
   private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
       throws IOException {
     Hash held = base == 0 ? null : manifestOf(base);
@@ -182,7 +198,10 @@ final class VersionSwitch {
     }
   }
 
-  /** Returns the manifest of a version that is or was live here, or null if it is unknown. */
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
   @Nullable Hash manifestOf(long version) {
     SetVersion known = shared.table().of(name).of(version);
     return known == null ? memory.manifest(version) : known.manifest();

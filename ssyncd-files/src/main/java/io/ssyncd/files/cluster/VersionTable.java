@@ -21,7 +21,8 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * The versions of all sets, the same on every member, witnesses too. Read by any thread.
+ * The replicated state machine that holds the version history of every file set. It is identical on
+ * all members, including witnesses. Any thread may read it.
  *
  * <pre>
  * snapshot: version u8 = 1 | n u8, set[n]
@@ -31,25 +32,29 @@ import java.util.function.Consumer;
  */
 final class VersionTable implements StateMachine {
   /**
-   * How many sets ever had a version. There are half as many at a time: those that are configured
-   * no longer keep their place.
+   * The maximum number of file sets that have ever had a version. It is twice the configuration
+   * limit, because removed file sets stay in the table.
    */
   static final int MOST_SETS = 2 * FileSet.MOST_SETS;
 
   private final Consumer<String> changed;
   private volatile SortedMap<String, Versions> sets = Collections.emptySortedMap();
 
-  /** With nothing in it; {@code changed} hears which set has. */
+  /**
+   * Creates an empty table.
+   *
+   * @param changed called with the name of each file set whose versions change
+   */
   VersionTable(Consumer<String> changed) {
     this.changed = changed;
   }
 
-  /** Of a set; empty for one that had none. */
+  /** Returns the version history of a file set, which is empty if no version was ever published. */
   Versions of(String set) {
     return sets.getOrDefault(set, Versions.NONE);
   }
 
-  /** All sets that had versions. */
+  /** Returns the version histories by file set name. */
   SortedMap<String, Versions> all() {
     return sets;
   }
@@ -87,7 +92,7 @@ final class VersionTable implements StateMachine {
     try {
       writeSnapshot(bytes);
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // memory does not fail
+      throw new UncheckedIOException(e); // Writing to memory cannot fail.
     }
     return new BigInteger(Hash.of(bytes.toByteArray()).bytes().toArray()).longValue();
   }

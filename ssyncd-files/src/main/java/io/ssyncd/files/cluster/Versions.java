@@ -8,14 +8,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The versions of one set, and what steps do to them. Immutable.
+ * The immutable version history of one file set, and the rules by which log entries change it.
  *
- * <p>One version is open at a time: it is staged, or live and not proven. States only go forward,
- * so that a step which is committed twice counts once.
+ * <p>At most one version is in progress, which means staged, or live but not yet proven. States
+ * only advance, so an entry that is committed twice takes effect once.
  *
- * @param all that are kept, the oldest first
- * @param keep how many that were proven, and how many that were not
- * @param dryRun whether the newest one is never to go live
+ * @param all the retained versions, oldest first
+ * @param keep how many proven versions are retained; as many other versions are retained in
+ *     addition
+ * @param dryRun whether the newest version must never go live
  */
 record Versions(List<SetVersion> all, int keep, boolean dryRun) {
   static final Versions NONE = new Versions(List.of(), 1, /* dryRun= */ false);
@@ -24,12 +25,15 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
     all = List.copyOf(all);
   }
 
-  /** The number of the newest one, whatever became of it; 0 if there was none. */
+  /** Returns the number of the newest version in any state, or 0 if there is none. */
   long newest() {
     return all.isEmpty() ? 0 : all.get(all.size() - 1).number();
   }
 
-  /** The one that is on its way; null if nothing is. */
+  /**
+   * Returns the version that is being rolled out (staged, or live but not yet proven), or null if
+   * there is none.
+   */
   @Nullable SetVersion open() {
     SetVersion last = all.isEmpty() ? null : all.get(all.size() - 1);
     return last != null && (last.state() == State.STAGED || last.state() == State.LIVE)
@@ -37,7 +41,10 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
         : null;
   }
 
-  /** The one that members are to hold; null if none ever was proven, and none is live. */
+  /**
+   * Returns the version that members should have installed: the newest live or proven one. Returns
+   * null if there is none.
+   */
   @Nullable SetVersion current() {
     SetVersion current = null;
     for (SetVersion each : all) {
@@ -48,7 +55,7 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
     return current;
   }
 
-  /** The number of {@link #current}; 0 for none. */
+  /** Returns the number of the {@link #current} version, or 0 if there is none. */
   long currentNumber() {
     SetVersion current = current();
     return current == null ? 0 : current.number();
@@ -58,12 +65,12 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
     return all.stream().filter(each -> each.number() == number).findFirst().orElse(null);
   }
 
-  /** The one that came next after a number; null if none did. */
+  /** Returns the first version with a higher number, or null if there is none. */
   @Nullable SetVersion following(long number) {
     return all.stream().filter(each -> each.number() > number).findFirst().orElse(null);
   }
 
-  /** What a step would do. */
+  /** Returns the outcome that applying a log entry would have, without applying it. */
   Outcome judge(Step step) {
     if (step instanceof Step.Stage stage) {
       SetVersion next = following(stage.after());
@@ -97,10 +104,10 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
   }
 
   /**
-   * What they are after a step that {@link #judge} let pass.
+   * Returns the history after applying a log entry that {@link #judge} has accepted.
    *
-   * @param index of its entry
-   * @param atMs when that was proposed
+   * @param index the entry's log index, which becomes the number of a new version
+   * @param atMs the time at which the entry was proposed
    */
   Versions after(Step step, long index, long atMs) {
     List<SetVersion> next = new ArrayList<>(all);
@@ -135,7 +142,10 @@ record Versions(List<SetVersion> all, int keep, boolean dryRun) {
         move.why().isEmpty() ? version.why() : move.why());
   }
 
-  /** Tries that were refused do not push out what can be restored. */
+  /**
+   * Removes the oldest versions. Proven versions are counted separately, so that failed attempts
+   * never evict a version that can be restored.
+   */
   private Versions pruned() {
     List<SetVersion> kept = new ArrayList<>(all);
     for (boolean proven : new boolean[] {true, false}) {

@@ -17,7 +17,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** What operators should look at, of one set; the codes are stable. */
+/** Builds the operator warnings for one file set. The warning codes are stable. */
 final class Warnings {
   private final HostSets sets;
   private final LocalSet local;
@@ -37,11 +37,15 @@ final class Warnings {
     return warnings.all;
   }
 
-  /** Returns the warnings that also appear on witnesses and members that do not hold the set. */
+  /**
+   * Returns the warnings that also appear on witnesses and on members that do not hold the file
+   * set.
+   */
   static List<Warning> onEveryMember(HostSets sets, String set) {
     List<Warning> all = new ArrayList<>();
     Versions versions = sets.shared().table().of(set);
-    // After a restart the directories show that there is a version before the log does.
+    // After a restart, members report their installed version before the log replay shows that a
+    // version exists.
     boolean started = versions.current() != null;
     for (ClusterLink.Member member : sets.shared().link().members()) {
       MemberState state = sets.peers().state(member, set);
@@ -156,7 +160,10 @@ final class Warnings {
     }
   }
 
-  /** Members that read no versions, witnesses too: until they do there can be none. */
+  /**
+   * Returns the reachable members, including witnesses, that do not run file set replication. No
+   * version can be published until they do.
+   */
   private List<String> withoutFiles() {
     ClusterLink link = sets.shared().link();
     Set<String> with = link.notices().keySet();

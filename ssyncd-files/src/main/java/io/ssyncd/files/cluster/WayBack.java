@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the version that is live here anew, from the live tree, if somebody has deleted or damaged
- * its contents: were they gone on all members, the next version could not be taken back. A failure
- * holds nothing else up. On the set's thread.
+ * Rebuilds deleted or damaged stored contents of the installed version from the live directory. If
+ * those contents were lost on all members, the next version could not be rolled back. Failures are
+ * only logged. Runs on the file set's thread.
  */
 final class WayBack {
   private static final Logger log = LoggerFactory.getLogger(WayBack.class);
@@ -24,14 +24,21 @@ final class WayBack {
   private final Duration pause;
   private long againNanos = System.nanoTime();
 
-  /** After a failure it waits for so long. */
+  /**
+   * Creates the repair task.
+   *
+   * @param pause the delay before a failed repair is retried
+   */
   WayBack(LocalTree tree, Contents contents, Duration pause) {
     this.tree = tree;
     this.contents = contents;
     this.pause = pause;
   }
 
-  /** Looks for the manifest alone, without which nothing is published; cheap. */
+  /**
+   * Repairs the stored version if its manifest is missing, because publishing needs the manifest.
+   * The check is cheap.
+   */
   void keepManifest(@Nullable Hash live) {
     if (live != null && System.nanoTime() - againNanos >= 0 && !contents.blobs().has(live)) {
       keepAll(live, hash -> false);
@@ -39,9 +46,11 @@ final class WayBack {
   }
 
   /**
-   * Looks for all of it.
+   * Checks that the manifest and all file contents of the installed version are stored, and
+   * rebuilds missing ones.
    *
-   * @param doubted which contents are read again too, such as those that leave the live tree
+   * @param doubted selects the contents whose hashes are also verified, such as those about to
+   *     leave the live directory
    */
   void keepAll(@Nullable Hash live, Predicate<Hash> doubted) {
     if (live == null) {

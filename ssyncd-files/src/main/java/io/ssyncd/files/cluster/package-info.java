@@ -1,6 +1,7 @@
 /**
- * Versions of file sets in the cluster's log, and their way to every member: {@code VersionTable}
- * has them, {@code LocalSet} follows it on this host, {@code LeaderSteps} decides.
+ * Records file set versions in the Raft log and rolls them out to all members. Start with {@link
+ * ClusterFiles}. {@code VersionTable} holds the replicated versions, {@code LocalSet} applies them
+ * on this host, and {@code LeaderSteps} makes the leader's rollout decisions.
  *
  * <p>Before a reload, a member with unpublished edits runs the {@code check} command on the
  * combined files. If a file changes during that check, the check runs up to three times in total.

@@ -7,9 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Keeps POSIX ACLs from widening permissions. The group bits of a file with an ACL are the ACL's
- * mask (acl(5)), so its mode without the ACL grants the group more than it had. Versions carry no
- * ACLs: such a file is withheld, and keeps its ACL when a version replaces it.
+ * Prevents POSIX ACLs from widening permissions. The group bits of a file with an ACL are the ACL's
+ * mask (see acl(5)), so the same mode without the ACL would grant the group more access. Versions
+ * contain no ACLs. A file with an ACL is therefore not published, and keeps its ACL when a version
+ * replaces it.
  */
 final class Acls {
   static final String ACCESS = "system.posix_acl_access";
@@ -27,7 +28,10 @@ final class Acls {
 
   private Acls() {}
 
-  /** Returns whether a file has an access ACL. The kernel stores none that equals the mode. */
+  /**
+   * Returns whether a file has an access ACL. The kernel does not store an ACL that is equivalent
+   * to the file mode.
+   */
   static boolean has(Path file) throws IOException {
     return NativeFiles.attribute(file, ACCESS).length > 0;
   }
@@ -56,9 +60,9 @@ final class Acls {
   }
 
   /**
-   * Closes a directory to everyone but this process's user, and stops new files in it from
-   * inheriting an ACL. It may have inherited one itself, or been opened by a recursive {@code
-   * chmod}, {@code chown} or {@code setfacl}.
+   * Restricts a directory to this process's user, and removes its ACLs so that new files inherit
+   * none. The directory may have inherited an ACL, or been changed by a recursive {@code chmod},
+   * {@code chown} or {@code setfacl}.
    */
   static void makePrivate(Path parent, String name) throws IOException {
     try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {

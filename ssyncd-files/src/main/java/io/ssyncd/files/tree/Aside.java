@@ -27,15 +27,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The only way by which a user's content leaves the live directory. It keeps a copy below {@code
- * PATH/.ssyncd/aside/VERSION}, and records the copy until its content is in a version or an
- * operator dismisses it. Not thread-safe.
+ * Saves local edits as conflict copies below {@code PATH/.ssyncd/aside/VERSION}. All unpublished
+ * content that leaves the live directory passes through this class. A copy is reported until its
+ * content is in a version or an operator dismisses it. Not thread-safe.
  */
 final class Aside {
-  /** With this many undismissed copies, a member refuses changes that could add more. */
+  /** With this many undismissed conflict copies, a member rejects changes that could add more. */
   static final int MAX_COPIES = 2 * TreeRules.MOST_FILES;
 
-  /** The same limit for their size. */
+  /**
+   * When the undismissed conflict copies reach this total size, a member rejects changes that could
+   * add more.
+   */
   static final long MAX_BYTES = 10 * TreeRules.MOST_BYTES;
 
   private static final int MAX_NAME_BYTES = 255;
@@ -56,7 +59,7 @@ final class Aside {
   }
 
   /**
-   * Preserves a file by a hard link, so readers do not miss it and a late writer writes to the
+   * Preserves a file by a hard link, so that the live path stays readable and late writes reach the
    * copy. The caller must call {@link #sync} before it replaces or deletes the live file.
    */
   void keep(Path file, String path, Cause cause, long base, long version) throws IOException {
@@ -68,7 +71,10 @@ final class Aside {
     records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
   }
 
-  /** Moves a file away, or a directory with all that is in it. */
+  /**
+   * Moves a file or a complete directory out of the live directory, and records it as a conflict
+   * copy.
+   */
   void move(Path file, String path, Cause cause, long base, long version) throws IOException {
     Path to = place(file, path, version);
     records.add(new Displaced(path, root.relativize(to).toString(), cause, base, version));
@@ -78,7 +84,8 @@ final class Aside {
   }
 
   /**
-   * Records changes that have no copy, by {@link UndoneChanges#find}. {@link #sync} must follow.
+   * Records overwritten changes that have no content to save, such as deletions and mode changes
+   * (see {@link UndoneChanges#find}). The caller must call {@link #sync} afterwards.
    */
   void reportUndone(Map<String, String> states, Cause cause, long base, long version)
       throws IOException {
@@ -101,7 +108,10 @@ final class Aside {
         is.group().getName());
   }
 
-  /** Returns the paths of a version whose content is in a reported copy. */
+  /**
+   * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
+   * copy.
+   */
   Set<String> preservedOf(Map<String, TreeEntry> version) throws IOException {
     Set<String> paths = new HashSet<>();
     for (Displaced each : records.all()) {
@@ -119,7 +129,10 @@ final class Aside {
     records.sync();
   }
 
-  /** Returns a free place, or one that holds the same file. It follows no earlier copy's link. */
+  /**
+   * Returns a path for a conflict copy that is unused or already refers to the same inode. Never
+   * follows symbolic links among earlier copies.
+   */
   private Path place(Path file, String path, long version) throws IOException {
     Path to = Files.createDirectories(all.resolve(Long.toString(version)));
     String[] names = path.split("/", -1);
@@ -143,7 +156,10 @@ final class Aside {
     return to;
   }
 
-  /** Returns NAME~, NAME~2 and so on. A name that would become too long loses its end. */
+  /**
+   * Returns NAME~, NAME~2 and so on. NAME is truncated if the result would exceed the file name
+   * limit.
+   */
   private static String numbered(String name, int number) {
     String suffix = number == 1 ? "~" : "~" + number;
     String stem = name;
@@ -158,7 +174,7 @@ final class Aside {
     return records.all();
   }
 
-  /** Stops reporting all copies. They stay on disk until {@link #prune} reaches them. */
+  /** Stops reporting all conflict copies. They stay on disk until {@link #prune} deletes them. */
   void dismiss() throws IOException {
     records.remove(records.all());
   }
@@ -174,7 +190,8 @@ final class Aside {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undone().equals(UndoneChanges.state(entry))) {
-        // A local edit that is not published yet would undo the change again.
+        // The change counts as restored only if the file on disk agrees, because an unpublished
+        // edit would undo it again.
         if (each.undone().equals(stateOf(root.resolve(each.path())))) {
           redone.add(each);
         } else {
@@ -232,7 +249,10 @@ final class Aside {
     }
   }
 
-  /** Refuses if the undismissed copies have reached a limit, because they are never pruned. */
+  /**
+   * Throws if the undismissed conflict copies have reached the count or size limit. They are never
+   * deleted automatically.
+   */
   void checkRoom() throws IOException, RefusedException {
     List<Displaced> copies = records.all();
     long bytes =
@@ -253,7 +273,7 @@ final class Aside {
     }
   }
 
-  /** A directory for each version, the newest first. */
+  /** Returns the conflict copy directories, one for each version, newest first. */
   List<Path> list() throws IOException {
     List<Path> found = new ArrayList<>();
     try (DirectoryStream<Path> some = Files.newDirectoryStream(all, Aside::isVersion)) {

@@ -26,9 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of a directory of contents, and which holds what: each is a {@link Pack}, or is named
- * by the hash of all that is in it. After a loss of power some may be damaged, so contents of
- * another process are read once before they are relied on, and damaged ones are not there.
+ * Maps content hashes to the files of a blob directory. Each file is either a {@link Pack} or a
+ * single blob named after its hash. A power failure may damage files, so blobs written by an
+ * earlier process are verified before their first use, and damaged blobs count as missing.
  * Thread-safe.
  */
 final class BlobFiles {
@@ -44,7 +44,7 @@ final class BlobFiles {
   private boolean listed;
   private long begun;
 
-  /** Writes a file of the directory. */
+  /** Writes the content of a new blob file. */
   @FunctionalInterface
   interface Writing {
     void to(FileChannel file) throws IOException;
@@ -54,7 +54,10 @@ final class BlobFiles {
     this.directory = directory;
   }
 
-  /** Where contents are, unless somebody has deleted that file; null if nowhere. */
+  /**
+   * Returns the location of a blob, or null if it is unknown or damaged. The file may have been
+   * deleted since it was indexed.
+   */
   synchronized @Nullable Place find(Hash hash) throws IOException {
     list();
     Place place = places.get(hash);
@@ -71,7 +74,7 @@ final class BlobFiles {
     return place;
   }
 
-  /** Reads contents from one of their bytes on, also if they move meanwhile. */
+  /** Opens a blob at a byte offset. The stream stays valid if compaction moves the blob. */
   synchronized InputStream open(Hash hash, long offset) throws IOException {
     Place place = find(hash);
     if (place == null) {
@@ -81,7 +84,7 @@ final class BlobFiles {
     return place.open(offset);
   }
 
-  /** Has contents read again before they are next relied on. */
+  /** Forces the hashes of the given blobs to be verified before their next use. */
   synchronized void doubt(Collection<Hash> some) {
     some.stream().filter(places::containsKey).forEach(unread::add);
   }
@@ -97,11 +100,15 @@ final class BlobFiles {
     }
   }
 
-  /** A file that cannot be read costs its own contents, and no others. */
+  /** Adds a file's blobs to the index. An unreadable file is logged and skipped. */
   private void learn(Path file) {
     try {
       for (Map.Entry<Hash, Place> each : read(file).entrySet()) {
-        Place other = places.get(each.getKey()); // which may have been replaced for its damage
+        Place other =
+            places.get(
+                each
+                    .getKey()); // Keep the known location if it is intact, because this file may
+                                // hold a damaged duplicate.
         if (other == null || !other.holds(each.getKey())) {
           places.put(each.getKey(), each.getValue());
           unread.add(each.getKey());
@@ -133,7 +140,10 @@ final class BlobFiles {
     return name.endsWith(Pack.SUFFIX) ? Pack.read(file) : Map.of();
   }
 
-  /** Adds a file, of mode 0600, if it can be written to its end. */
+  /**
+   * Writes a new file with mode 0600. The file appears under its name only if it was written
+   * completely.
+   */
   void add(String name, Writing writing) throws IOException {
     Path next = begin();
     try {
@@ -154,8 +164,8 @@ final class BlobFiles {
   }
 
   /**
-   * What another process had begun, once this one changes something: before, the directory may be
-   * that of another daemon.
+   * Deletes the temporary files of an earlier process. This waits until the first change, because
+   * the directory may until then belong to another running daemon.
    */
   private void dropUnfinished() throws IOException {
     if (begun == 0 && Files.isDirectory(directory)) {
@@ -177,8 +187,9 @@ final class BlobFiles {
   }
 
   /**
-   * Forgets all but these; says which files to {@link #sweep}. Files that somebody has brought
-   * since are learnt, and wait for the next time: who named these could not know their manifests.
+   * Removes all blobs except the given ones from the index, and returns the files to pass to {@link
+   * #sweep}. Newly discovered files are indexed but left until the next call, because the caller
+   * could not know their manifests.
    */
   synchronized List<Path> retain(Collection<Hash> named) throws IOException {
     dropUnfinished();
@@ -192,7 +203,10 @@ final class BlobFiles {
     return toSweep;
   }
 
-  /** Leaves nothing of a file on the disk that is forgotten: it may be a private key. */
+  /**
+   * Rewrites or deletes a file so that no unreferenced blob stays on disk, because a blob may be a
+   * private key.
+   */
   synchronized void sweep(Path file) throws IOException {
     Map<Hash, Place> all = read(file);
     List<Hash> used =

@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Keeps the contents of a tree, so that others can have them. */
+/** Copies the files of a directory into the blob store, so that other members can fetch them. */
 final class Collector {
   private final DiskBlobs blobs;
 
@@ -27,8 +27,8 @@ final class Collector {
   }
 
   /**
-   * Looks whether a tree has lost most of its files. One that became smaller is suspect, not one
-   * whose files have other names.
+   * Throws if more than half of the files are missing and the total number of files has decreased.
+   * Renaming files therefore passes the check.
    */
   static void checkShrunk(Manifest before, Manifest next) throws RefusedException {
     Set<String> had = files(before);
@@ -52,7 +52,10 @@ final class Collector {
         .collect(Collectors.toSet());
   }
 
-  /** Stores the contents that were read a moment ago. Returns the files that have changed since. */
+  /**
+   * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
+   * have changed since the scan.
+   */
   List<String> keep(Path root, Manifest read) throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.missing(read.contents()));
     List<String> changed = new ArrayList<>();
@@ -77,7 +80,7 @@ final class Collector {
     return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
   }
 
-  /** Keeps what a tree still has of a version. */
+  /** Stores those missing contents of a version that the live directory still has. */
   void keepAgain(Path root, Manifest version, Found live) throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.missing(version.contents()));
     try (OpenTree tree = new OpenTree(root, Steps.UNHEARD);
@@ -92,7 +95,7 @@ final class Collector {
     blobs.sync();
   }
 
-  /** Whether the file still has these contents. */
+  /** Stores one file. Returns false if the file is gone or no longer has the expected hash. */
   private static boolean keep(OpenTree tree, String path, Hash hash, Blobs.Batch batch)
       throws IOException {
     try (InputStream contents = tree.read(path)) {

@@ -7,15 +7,18 @@ import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 import java.security.MessageDigest;
 
-/** Bytes on their way, and what they turn out to be. */
+/** Buffers, writes and hashes file contents. */
 final class Contents {
-  /** One for each of ten thousand files would keep the garbage collector busy. */
+  /**
+   * One reusable buffer for each thread. Allocating a buffer for each file would load the garbage
+   * collector.
+   */
   private static final ThreadLocal<ByteBuffer> PIECE =
       ThreadLocal.withInitial(() -> ByteBuffer.allocate(64 * 1024));
 
   private Contents() {}
 
-  /** This thread's buffer, with an array; for one file at a time. */
+  /** Returns the calling thread's array-backed buffer. Use it for only one file at a time. */
   static ByteBuffer piece() {
     return PIECE.get();
   }
@@ -26,7 +29,7 @@ final class Contents {
     }
   }
 
-  /** The hash of what was digested; begins the digest anew. */
+  /** Returns the hash of the digested bytes, and resets the digest. */
   static Hash hash(MessageDigest digest) {
     return new Hash(Bytes.of(digest.digest()));
   }

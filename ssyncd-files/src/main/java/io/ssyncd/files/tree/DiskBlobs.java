@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Contents in a directory: from 64 KiB on each in a file, smaller ones in packs. They are synced
- * with all others of their tree, see {@link #sync}.
+ * Stores file contents (blobs) by hash in a directory. A blob of 64 KiB or more gets its own file;
+ * smaller blobs are combined into packs. Blobs are durable only after {@link #sync}.
  */
 public final class DiskBlobs implements Blobs {
   private static final Logger log = LoggerFactory.getLogger(DiskBlobs.class);
@@ -39,7 +39,7 @@ public final class DiskBlobs implements Blobs {
   private final BlobFiles files;
   private final long leastFree;
 
-  /** What came is not what was promised. */
+  /** Thrown when a blob's content does not match its expected hash. */
   static final class OtherContentsException extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -49,9 +49,10 @@ public final class DiskBlobs implements Blobs {
   }
 
   /**
-   * Those of a directory, which is made when something is kept.
+   * Creates a store. The directory is created on first use.
    *
-   * @param leastFree bytes that always stay free on its disk: the log's is the same
+   * @param leastFree the number of bytes that must stay free, because the Raft log is on the same
+   *     disk
    */
   public DiskBlobs(Path directory, long leastFree) {
     this.directory = directory;
@@ -98,7 +99,10 @@ public final class DiskBlobs implements Blobs {
     files.doubt(some);
   }
 
-  /** One was damaged, and seldom is alone. */
+  /**
+   * Forces all blobs to be verified before their next use. Call this after finding a damaged blob,
+   * because others are probably damaged too.
+   */
   void doubtAll() {
     files.doubtAll();
   }
@@ -108,7 +112,10 @@ public final class DiskBlobs implements Blobs {
     return new Packing();
   }
 
-  /** A pack that cannot be written stays at hand, so that {@link #close} fails as well. */
+  /**
+   * Collects small blobs into packs. A pack that cannot be written is retained, so that {@link
+   * #close} fails as well.
+   */
   private final class Packing implements Batch {
     private Pack pack = new Pack();
 
@@ -189,7 +196,10 @@ public final class DiskBlobs implements Blobs {
         + " bytes of free space";
   }
 
-  /** Looks whether a tree can be written once more, where that is on the same disk. */
+  /**
+   * Throws if the directory {@code tree} is on the blob store's disk, and staging {@code next}
+   * would leave too little free space.
+   */
   void checkRoom(Path tree, Manifest next) throws IOException, RefusedException {
     long bytes = next.entries().stream().mapToLong(TreeEntry::size).sum();
     Object disk = Files.getAttribute(tree, "unix:dev");
@@ -209,7 +219,7 @@ public final class DiskBlobs implements Blobs {
     }
   }
 
-  /** Opens one that is whole. */
+  /** Opens a stored blob from its first byte. */
   InputStream open(Hash hash) throws IOException {
     return files.open(hash, 0);
   }
@@ -221,7 +231,10 @@ public final class DiskBlobs implements Blobs {
       try {
         files.sweep(each);
       } catch (IOException e) {
-        failure = e; // on a full disk the others make the room that this one needs
+        failure =
+            e; // Continue, because on a full disk, compacting the other files frees the space that
+               // this
+        // file needs.
       }
       pace.giveWay();
     }
@@ -230,7 +243,7 @@ public final class DiskBlobs implements Blobs {
     }
   }
 
-  /** Has all of them on disk for good. */
+  /** Flushes all stored blobs to disk. */
   void sync() throws IOException {
     NativeFiles.sync(made());
   }

@@ -22,24 +22,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A set on this host's disk. What is ssyncd's lies in the tree, in {@code .ssyncd}, for things are
- * renamed within a mount alone:
+ * A file set on the local disk. ssyncd keeps its own files in {@code .ssyncd} inside the file set's
+ * directory, because renames work only within one mount:
  *
- * <pre>
- * live      the version that the tree is at, with its manifest
- * journal   the same of one that is on its way; whoever opens the tree next brings it to its end
- * plan      how that switch treats local edits
- * VERSION/  a version that is staged
- * outgoing  the file that a switch has just replaced; outgoing.path names its path
- * aside/    edits that came into no version
- * displaced the copies in aside/ that are still reported
- * </pre>
+ * <ul>
+ *   <li>{@code live}: the installed version and its manifest
+ *   <li>{@code journal}: the version being installed; an interrupted switch is completed on the
+ *       next access
+ *   <li>{@code plan}: how that switch treats local edits
+ *   <li>{@code VERSION/}: a staged version
+ *   <li>{@code outgoing}: the file that a switch has just replaced; {@code outgoing.path} gives its
+ *       path
+ *   <li>{@code aside/}: the conflict copies
+ *   <li>{@code displaced}: the list of conflict copies that are still reported
+ * </ul>
  */
 public final class DiskTree implements LocalTree {
-  /** No version's number: a tree that is checked before it becomes one. */
+  /**
+   * The placeholder version number under which files are staged for the check command before they
+   * are published.
+   */
   private static final long CANDIDATE = 0;
 
-  /** Before a reload, the check runs this often at most while files change during it. */
+  /**
+   * The maximum number of runs of the check command before a reload. The check is repeated if files
+   * change while it runs.
+   */
   static final int MAX_CHECKS = 3;
 
   private static final Logger log = LoggerFactory.getLogger(DiskTree.class);
@@ -57,15 +65,17 @@ public final class DiskTree implements LocalTree {
   private final Marks marks;
   private final Switching switching;
 
-  /** The live tree as it was collected last, if its check was good. */
+  /**
+   * The manifest of the live directory that last passed the check command; null if there is none.
+   */
   private @Nullable Manifest checked;
 
   private volatile List<Withheld> omitted = List.of();
 
-  /** What was found last; null once this process has changed the tree. */
+  /** The result of the last scan; null once this process has changed the directory. */
   private @Nullable Found found;
 
-  /** Of a directory that may not be there yet. */
+  /** Creates the tree for a file set whose directory need not exist yet. */
   public DiskTree(FileSet set, DiskBlobs blobs) {
     this(set, blobs, Steps.UNHEARD, System::nanoTime);
   }
@@ -120,13 +130,16 @@ public final class DiskTree implements LocalTree {
     return watch.overflows();
   }
 
-  /** Lets tests wait for the kernel's events. See {@link Settling#changedNanos}. */
+  /**
+   * Returns when a path last changed, so that tests can wait for inotify events. See {@link
+   * Settling#changedNanos}.
+   */
   long changedNanos(String path) {
     watch.note();
     return watch.settling().changedNanos(path);
   }
 
-  // ---- from here to the others ----
+  // ---- Publishing local files ----
 
   @Override
   public Manifest read() throws IOException, RefusedException {
@@ -181,7 +194,7 @@ public final class DiskTree implements LocalTree {
     return collectLive(last == null ? snapshot() : last, before, /* force= */ false).manifest();
   }
 
-  /** What was found last, if no change has been told since. */
+  /** Returns the last scan if no change has been reported since; otherwise null. */
   private @Nullable Found current() {
     return watch.hasNews() ? null : found;
   }
@@ -216,7 +229,10 @@ public final class DiskTree implements LocalTree {
     return next;
   }
 
-  /** Never where it is live: a check that writes would make edits, which are checked again. */
+  /**
+   * Runs the check command on a staged copy. In the live directory, a check that writes files would
+   * cause edits and thus further checks.
+   */
   private void check(Manifest next) throws IOException, RefusedException {
     checked = null;
     if (programs.haveCheck()) {
@@ -233,7 +249,7 @@ public final class DiskTree implements LocalTree {
     return version;
   }
 
-  // ---- from the others to here ----
+  // ---- Installing versions ----
 
   @Override
   public void stage(long version, Manifest next, IntConsumer done)
@@ -241,7 +257,9 @@ public final class DiskTree implements LocalTree {
     boolean ready = next.equals(checked);
     checked = null;
     if (ready) {
-      return; // it was, a moment ago, and is live: nothing of it lacks
+      return; // This manifest was just collected from the live directory and checked, so nothing
+              // needs
+      // staging.
     }
     TreeRules.check(next.entries());
     Manifest selected = excludes.selected(next);
@@ -282,7 +300,7 @@ public final class DiskTree implements LocalTree {
   @Override
   public boolean switchTo(long version, Manifest next, Displaced.Cause cause, boolean preserveBase)
       throws IOException {
-    // A switch that undoes edits must also find those that the kernel did not report.
+    // A switch that discards edits must scan again, to find edits that inotify did not report.
     Found last = version <= live() || !cause.merges() || marks.areBetween() ? null : current();
     found = null;
     return switching.go(new SwitchPlan(version, cause, preserveBase), next, last);
@@ -326,8 +344,8 @@ public final class DiskTree implements LocalTree {
   }
 
   /**
-   * The service reads the version together with the local edits, so both must pass the check. Even
-   * without a check, it must not read a file that is half written.
+   * Runs the check command on the installed version together with the local edits, because the
+   * service will read both. Even without a check command, throws if a file is partly written.
    */
   private void checkEdits() throws IOException, RefusedException {
     try {
@@ -353,7 +371,7 @@ public final class DiskTree implements LocalTree {
       }
     } catch (RefusedException e) {
       if (e.reason() == RefusedException.Reason.SHRUNK) {
-        throw e; // The directory is gone.
+        throw e; // The file set's directory is missing.
       }
       if (programs.haveCheck() || e.reason() == RefusedException.Reason.BUSY) {
         throw new EditsRefusedException(e);
@@ -370,7 +388,7 @@ public final class DiskTree implements LocalTree {
         .equals(ManifestCodec.digest(excludes.selected(marks.live().manifest())));
   }
 
-  // ---- what is here ----
+  // ---- Local state ----
 
   @Override
   public long live() {
@@ -397,7 +415,7 @@ public final class DiskTree implements LocalTree {
 
   @Override
   public boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
-    // During an interrupted switch, a copy may still be the live file.
+    // During an interrupted switch, a conflict copy may still be a hard link to the live file.
     return !marks.areBetween() && aside.releaseCopiesIn(version, proven);
   }
 

@@ -19,9 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The durable list of copies that are neither in a version nor dismissed: {@code
- * PATH/.ssyncd/displaced}. Copies that release 1.0.0 made are not in it. If the file is deleted
- * while the daemon runs, the list survives in memory. Not thread-safe.
+ * The durable list of conflict copies that are neither in a version nor dismissed, stored in {@code
+ * PATH/.ssyncd/displaced}. It omits the copies made by release 1.0.0. If the file is deleted while
+ * the daemon runs, the list survives in memory. Not thread-safe.
  *
  * <pre>
  * n i32, each: path | copy | cause | base i64 | version i64 | undone
@@ -48,7 +48,8 @@ final class DisplacedLog {
   }
 
   /**
-   * Adds a record unless its copy or its undone change has one. It is durable after {@link #sync}.
+   * Adds a record unless the same conflict copy or overwritten change is already listed. The record
+   * is durable after {@link #sync}.
    */
   void add(Displaced record) throws IOException {
     refresh();
@@ -59,7 +60,7 @@ final class DisplacedLog {
     return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undone();
   }
 
-  /** Removes records durably. They stay if that fails. */
+  /** Removes records durably. The list is unchanged if the write fails. */
   void remove(Collection<Displaced> records) throws IOException {
     refresh();
     Map<String, Displaced> rest = new LinkedHashMap<>(byCopy);
@@ -94,12 +95,17 @@ final class DisplacedLog {
     Path next = file.resolveSibling("displaced.new");
     steps.next("write displaced");
     AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
-    NativeFiles.sync(file); // This also makes the copies' links durable.
+    NativeFiles.sync(
+        file); // Syncing the whole file system also makes the hard links of the conflict copies
+               // durable.
     loaded = Stat.of(file);
     dirty = false;
   }
 
-  /** Reads the file if it is new to this process, as after a start or a late mount. */
+  /**
+   * Loads the file if it has changed since the last read or write, such as after a restart or a
+   * late mount.
+   */
   private void refresh() throws IOException {
     Stat now;
     try {

@@ -5,14 +5,16 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What of a tree is left alone: what the configuration says, and what editors and dpkg keep beside
- * a file. What sed and rsync write under a random name cannot be told from a user's file, such as
- * {@code .env.local1}: it is open until it is renamed, and waited for as any such file is.
+ * Decides which paths of a file set are ignored: those excluded by the configuration, and the
+ * temporary files of editors and dpkg. The randomly named temporary files of sed and rsync cannot
+ * be distinguished from user files such as {@code .env.local1}. They stay open until they are
+ * renamed, so publishing waits for them like for any open file.
  *
- * <p>A pattern with a slash is a path from the tree's directory on, another one a name anywhere;
- * {@code *} and {@code ?} stand for no slash. Of a directory, all that is in it is left alone too.
+ * <p>A pattern with a slash is a path relative to the file set's directory; any other pattern
+ * matches a name at any depth. {@code *} and {@code ?} never match a slash. Excluding a directory
+ * excludes its contents.
  *
- * <p>If the set has {@code only} patterns, every other name at the top of the tree is left alone.
+ * <p>If the file set has {@code only} patterns, every other top-level name is ignored.
  */
 final class Excludes {
   private static final String VIM_PROBE = "4913";
@@ -21,12 +23,12 @@ final class Excludes {
       Pattern.compile(
           String.join(
               "|",
-              "\\..*\\.sw[a-z]", // vim, nano
-              VIM_PROBE, // vim tries with it whether it may write
-              ".+~", // vim, emacs, nano
-              "#.*#", // emacs
-              "\\.#.*", // emacs's lock, a link that leads nowhere
-              "\\.certbot\\.lock", // certbot keeps it open while its deploy hooks run
+              "\\..*\\.sw[a-z]", // Swap files of vim and nano.
+              VIM_PROBE, // vim creates this file to test whether the directory is writable.
+              ".+~", // Backup files of vim, emacs and nano.
+              "#.*#", // Auto-save files of emacs.
+              "\\.#.*", // Lock files of emacs, which are dangling symbolic links.
+              "\\.certbot\\.lock", // certbot keeps this lock file open while its deploy hooks run.
               ".*\\.dpkg-(new|tmp)"));
 
   private final List<Pattern> names;
@@ -43,7 +45,10 @@ final class Excludes {
     paths = patterns.stream().filter(Excludes::isPath).map(Excludes::compile).toList();
   }
 
-  /** A slash at the end says that it is a directory, as rsync's users write it. */
+  /**
+   * Returns whether a pattern is a path rather than a name. A trailing slash does not count,
+   * because it only marks a directory, as in rsync.
+   */
   private static boolean isPath(String pattern) {
     return bare(pattern, "/+$").contains("/");
   }
@@ -58,13 +63,13 @@ final class Excludes {
     return pattern.replaceFirst(without, "");
   }
 
-  /** Whether an entry is left alone whose directory is not. */
+  /** Returns whether a path is ignored, assuming that its parent directory is not ignored. */
   boolean has(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
     return isTemporary(name) || isConfigured(path, name);
   }
 
-  /** Returns whether an entry is left alone only because it is named like vim's test file. */
+  /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
   boolean isVimProbe(String path) {
     return (path.equals(VIM_PROBE) || path.endsWith("/" + VIM_PROBE))
         && !isConfigured(path, VIM_PROBE);
@@ -86,8 +91,8 @@ final class Excludes {
   }
 
   /**
-   * Returns the part of a version that {@code only} selects. A version has more if it is older than
-   * the setting, or if its author lacked the setting.
+   * Returns the entries of a version that the setting {@code only} selects. A version has other
+   * entries if it predates the setting, or if its author lacked the setting.
    */
   Manifest selected(Manifest version) {
     return only.isEmpty()

@@ -6,7 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 
-/** Converts between the bytes of file names and text, which the JVM does by its locale. */
+/**
+ * Checks the conversion between the bytes of file names and strings, which depends on the JVM's
+ * locale.
+ */
 final class FileNames {
   static final Charset CHARSET = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
 
@@ -21,7 +24,10 @@ final class FileNames {
     }
   }
 
-  /** The same for a link's target, whose redundant slashes a conversion would remove. */
+  /**
+   * Returns whether a symbolic link's target converts to a string without loss. Redundant slashes,
+   * which the conversion removes, do not count as a loss.
+   */
   static boolean isTextTarget(Path target) {
     return target.toString().indexOf('\uFFFD') < 0 || isText(target);
   }
@@ -35,12 +41,17 @@ final class FileNames {
     return CHARSET.newEncoder().canEncode(path);
   }
 
-  /** Blames the locale for a name that is not text, unless the locale is UTF-8 already. */
+  /**
+   * Returns why a file name cannot be decoded: {@code inUtf8} in a UTF-8 locale, otherwise the
+   * locale itself.
+   */
   static Cause notText(Cause inUtf8) {
     return CHARSET.equals(StandardCharsets.UTF_8) ? inUtf8 : Cause.LOCALE;
   }
 
-  /** Returns a file's own name, with unusual bytes escaped as in {@code caf\xE9.html}. */
+  /**
+   * Returns the last component of a path, with unusual bytes escaped as in {@code caf\xE9.html}.
+   */
   static String escaped(Path file) {
     String[] parts = file.toUri().getRawPath().split("/");
     return parts[parts.length - 1].replace("%20", " ").replace("%", "\\x");

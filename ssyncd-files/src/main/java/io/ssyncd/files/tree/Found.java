@@ -16,28 +16,30 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What a reading of a tree found. Not thread-safe. */
+/** The result of scanning a file set's directory. Not thread-safe. */
 final class Found {
-  /** The directory itself, which is no part of any version. */
+  /** The attributes of the file set's top directory, which is not part of any version. */
   final Stat root;
 
   final Map<String, TreeEntry> entries = new HashMap<>();
 
-  /** How each of the entries was when it was read. */
+  /** The attributes of each entry at the time of the scan, by path. */
   final Map<String, Stat> stats = new HashMap<>();
 
-  /** What is nobody's business: what is excluded, sockets and pipes. */
+  /** The paths that replication ignores: excluded files, sockets and pipes. */
   final Set<String> left = new TreeSet<>();
 
-  /** What no version can have, such as links that lead out. */
+  /**
+   * The paths that no version may contain, such as symbolic links that point outside the file set.
+   */
   final Set<String> strange = new TreeSet<>();
 
   /** Paths that cannot be published as they are. {@link #entries} has their actual state. */
   final Map<String, Cause> withheld = new TreeMap<>();
 
   /**
-   * Files and directories whose names no version can have, by their escaped paths. They are in no
-   * other collection, so a switch leaves them alone.
+   * The escaped paths of files and directories whose names cannot be replicated. They are in no
+   * other collection, so a version switch does not touch them.
    */
   final Map<String, Cause> misnamed = new TreeMap<>();
 
@@ -53,10 +55,10 @@ final class Found {
   private long bytes;
 
   /**
-   * Nothing yet.
+   * Creates an empty result.
    *
-   * @param root how its directory is
-   * @param mounted what else is mounted in the tree
+   * @param root the attributes of the top directory
+   * @param mounted the mount points below the top directory
    * @param abandoned see {@link TreeReader#read}
    */
   Found(Stat root, Set<String> mounted, Set<String> abandoned) {
@@ -88,8 +90,8 @@ final class Found {
   }
 
   /**
-   * Returns whether an entry changed during this reading or shortly before it. A time in the future
-   * does not count, because the clock was set back.
+   * Returns whether an entry changed during this scan or within {@code before} of its start. A time
+   * in the future does not count, because it means that the clock was set back.
    */
   boolean changedWithin(String path, Duration before) {
     Stat stat = stats.get(path);
@@ -97,14 +99,17 @@ final class Found {
     return changedMs > startedMs - before.toMillis() && changedMs <= System.currentTimeMillis();
   }
 
-  /** Remembers the first reason why this is no version. */
+  /** Records why the directory cannot be published. Only the first reason is kept. */
   void object(RefusedException why) {
     if (objection == null) {
       objection = why;
     }
   }
 
-  /** As {@link #object}, for a directory whose sticky bit other members would lack. */
+  /**
+   * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
+   * the first reason is kept.
+   */
   void objectToStickyBit(RefusedException why) {
     if (stickyBit == null) {
       stickyBit = why;
@@ -112,14 +117,14 @@ final class Found {
   }
 
   /**
-   * For a reading that is only checked, not published. A sticky bit hides nothing from the check,
-   * and displacing the edits would not remove it.
+   * Ignores sticky bits, for a scan that is only checked and not published. A sticky bit does not
+   * affect the check command, and discarding the edits would not remove it.
    */
   void tolerateStickyBits() {
     stickyBit = null;
   }
 
-  /** Remembers why no version can take its place either. */
+  /** Records why the directory can neither be published nor be replaced by a version. */
   void obstruct(RefusedException why) {
     object(why);
     if (obstacle == null) {
@@ -127,15 +132,18 @@ final class Found {
     }
   }
 
-  /** Whether there is more than a set may hold: the rest is not read. */
+  /**
+   * Returns whether the directory exceeds a file set limit. The scan skips the remaining files in
+   * that case.
+   */
   boolean isOver() {
     return obstacle != null && obstacle.reason() == RefusedException.Reason.BOUND;
   }
 
   /**
-   * Looks whether a version can take the tree's place.
+   * Checks that a version can be installed in the directory.
    *
-   * @throws RefusedException if not
+   * @throws RefusedException if the scan found an obstacle, such as a mount point
    */
   void checkReplaceable() throws RefusedException {
     if (obstacle != null) {
@@ -143,7 +151,7 @@ final class Found {
     }
   }
 
-  /** Throws if the tree cannot be a version even without its withheld paths. */
+  /** Throws if the directory cannot be published, even when the withheld paths are left out. */
   void checkPublishable() throws RefusedException {
     if (objection != null) {
       throw objection;
@@ -154,9 +162,10 @@ final class Found {
   }
 
   /**
-   * The whole tree as a version. {@link Snapshot} leaves out the withheld paths instead.
+   * Returns the manifest of the complete directory. Use {@link Snapshot} to leave out withheld
+   * paths instead.
    *
-   * @throws RefusedException if it cannot be one, or if a path is withheld
+   * @throws RefusedException if the directory cannot be published, or if a path is withheld
    */
   Manifest manifest() throws RefusedException {
     checkPublishable();

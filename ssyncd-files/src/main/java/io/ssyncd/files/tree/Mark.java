@@ -17,9 +17,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which version a tree is at, or on its way to.
+ * Records which version is installed, or is being installed, in a file set's directory.
  *
- * @param abandoned directories that the version has not, and that hold what is left alone
+ * @param abandoned the directories that are not in the version, but remain because they contain
+ *     ignored files
  */
 record Mark(long version, Set<String> abandoned, Manifest manifest) {
   private static final Logger log = LoggerFactory.getLogger(Mark.class);
@@ -33,7 +34,7 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
     }
   }
 
-  /** What a file says; empty if it is damaged. */
+  /** Reads a marker file. Returns an empty result if the file is damaged. */
   static Optional<Mark> read(Path file) throws IOException {
     byte[] bytes = Files.readAllBytes(file);
     try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
@@ -54,7 +55,7 @@ record Mark(long version, Set<String> abandoned, Manifest manifest) {
     }
   }
 
-  /** Writes it whole or not at all, and has it on disk for good. */
+  /** Writes the marker file atomically and durably. */
   void write(Path file, Steps steps) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {

@@ -10,11 +10,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a tree remembers of its versions: {@code live}, where it is, and {@code journal}, where it
- * is going. They lie in the tree: another disk in its place, or one that was emptied while nobody
- * looked, is at none. While this process runs, it knows better than the file: who deploys by {@code
- * rsync --delete} takes that away, and who puts another directory in the place may bring an old
- * one; both have edited the tree. Not thread-safe.
+ * Manages the two version marker files of a file set: {@code live} for the installed version, and
+ * {@code journal} for the version being installed. They are stored inside the directory, so a
+ * replaced disk, or one emptied while the daemon was stopped, has no version. While the daemon
+ * runs, the in-memory marker overrides the file: {@code rsync --delete} may remove the file, and
+ * replacing the directory may bring an old one, but both count as edits. Not thread-safe.
  */
 final class Marks {
   private final Path root;
@@ -25,7 +25,10 @@ final class Marks {
   private @Nullable Stat liveStat;
   private @Nullable Object disk;
 
-  /** Which directory was found last, and on what: mounts are read when it is another one. */
+  /**
+   * The device and inode of the directory at the last check. The mount table is read again only
+   * when they change.
+   */
   private Map<String, Object> directory = Map.of();
 
   private String mounted = "";
@@ -37,7 +40,10 @@ final class Marks {
     this.steps = steps;
   }
 
-  /** Looks each time whether it is the same disk; without a directory, it is the last one's. */
+  /**
+   * Returns the marker of the installed version, and reads it again if another disk has been
+   * mounted. If the directory is missing, returns the last known marker.
+   */
   Mark live() throws IOException {
     Object now = disk();
     boolean same = now == null || now.equals(disk);
@@ -49,7 +55,10 @@ final class Marks {
     return live;
   }
 
-  /** The device does not tell alone: a directory of the same one may be bound there. */
+  /**
+   * Identifies the mount that contains the directory, or returns null if the directory is missing.
+   * The device number alone would not reveal a bind mount from the same device.
+   */
   private @Nullable Object disk() throws IOException {
     try {
       Map<String, Object> now = Files.readAttributes(root, "unix:dev,ino");
@@ -75,12 +84,15 @@ final class Marks {
     return !Objects.equals(stat(), liveStat);
   }
 
-  /** Whether somebody has taken away what is ssyncd's, and left the tree. */
+  /**
+   * Returns whether the marker file was deleted or replaced while the file set's directory still
+   * exists.
+   */
   boolean areGone() throws IOException {
     return live().version() != 0 && isLost() && Files.isDirectory(root);
   }
 
-  /** Writes again what was lost. */
+  /** Rewrites the marker file of the installed version from memory. */
   void restore() throws IOException {
     write(live);
   }
@@ -92,19 +104,26 @@ final class Marks {
     disk = disk();
   }
 
-  /** Whether a switch was begun and has not ended: the tree is at no version. */
+  /**
+   * Returns whether a version switch has started but not finished. The directory then matches no
+   * version.
+   */
   boolean areBetween() {
     return Files.exists(journalFile);
   }
 
-  /** A switch that was begun and has not ended; it may lead to the version that is live. */
+  /**
+   * Returns the target of an unfinished version switch, if any. The target may equal the installed
+   * version.
+   */
   Optional<Mark> journal() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
     }
     Optional<Mark> journal = Mark.read(journalFile);
     if (journal.isEmpty()) {
-      // Nobody knows what the tree is: no version, and nothing to publish.
+      // The journal is damaged, so the directory's state is unknown. Treat it as having no version,
+      // which prevents publishing.
       Files.deleteIfExists(liveFile);
       live = Mark.NONE;
       Files.delete(journalFile);

@@ -12,8 +12,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What is mounted around a directory, as {@code man 5 proc} tells this process. Nothing is renamed
- * into it or out of it, also where it is the same file system.
+ * Reads the mounts above and below a directory from {@code /proc/self/mountinfo}. Files cannot be
+ * renamed across a mount point, even within one file system.
  */
 final class Mounts {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
@@ -24,9 +24,9 @@ final class Mounts {
   private Mounts() {}
 
   /**
-   * The paths of mount points, from the directory on.
+   * Returns the mount points below a directory, as relative paths.
    *
-   * @param directory without links
+   * @param directory a path without symbolic links
    */
   static Set<String> below(Path directory) throws IOException {
     String above = directory + "/";
@@ -38,9 +38,9 @@ final class Mounts {
   }
 
   /**
-   * Which directories are mounted at one, and above it.
+   * Returns the source directory (the mountinfo root field) of each mount at or above a directory.
    *
-   * @param directory without links
+   * @param directory a path without symbolic links
    */
   static List<String> above(Path directory) throws IOException {
     return all()
@@ -55,7 +55,7 @@ final class Mounts {
         .map(line -> line.split(" ", -1));
   }
 
-  /** Blanks, tabs, newlines and backslashes are written as octal numbers. */
+  /** Decodes the octal escapes that mountinfo uses for spaces, tabs, newlines and backslashes. */
   private static String plain(String point) {
     return OCTAL
         .matcher(point)

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What Java has no call for. Numbers are those of Linux on every architecture but Alpha, MIPS and
- * SPARC.
+ * File operations that Java lacks, called through libc. The constants are valid for Linux on every
+ * architecture except Alpha, MIPS and SPARC.
  */
 final class NativeFiles {
   private static final Logger log = LoggerFactory.getLogger(NativeFiles.class);
@@ -32,37 +32,42 @@ final class NativeFiles {
   private static final int EOPNOTSUPP = 95;
   private static final int XATTR_SIZE_MAX = 65_536;
 
-  /** The functions of libc that are needed. Public, for jnr-ffi makes a class of it. */
+  /**
+   * The libc functions that this class calls. The interface is public because jnr-ffi generates an
+   * implementation.
+   */
   public interface LibC {
-    /** {@code man 2 open}. */
+    /** Opens a file; see open(2). */
     int open(String path, int flags);
 
-    /** {@code man 2 openat}; the path ends with a zero byte. */
+    /** Opens a file relative to a directory; see openat(2). The path must end with a zero byte. */
     int openat(int directory, byte[] path, int flags);
 
-    /** {@code man 2 lgetxattr}. */
+    /** Reads an extended attribute; see lgetxattr(2). */
     @ssize_t
     long lgetxattr(byte[] path, String name, byte[] value, @size_t long size);
 
-    /** {@code man 2 lsetxattr}. */
+    /** Sets an extended attribute; see lsetxattr(2). */
     int lsetxattr(byte[] path, String name, byte[] value, @size_t long size, int flags);
 
-    /** {@code man 2 lremovexattr}. */
+    /** Removes an extended attribute; see lremovexattr(2). */
     int lremovexattr(byte[] path, String name);
 
-    /** {@code man 2 geteuid}. */
+    /** Returns the effective user ID; see geteuid(2). */
     int geteuid();
 
-    /** {@code man 2 fcntl}; the kernel reads a whole word as the argument. */
+    /**
+     * Calls fcntl(2). The argument is a {@code long} because the kernel reads a full machine word.
+     */
     int fcntl(int fd, int command, long argument);
 
-    /** {@code man 2 syncfs}. */
+    /** Flushes a file system to disk; see syncfs(2). */
     int syncfs(int fd);
 
-    /** {@code man 2 sched_yield}; it always succeeds. */
+    /** Yields the CPU; see sched_yield(2). The call always succeeds. */
     int sched_yield();
 
-    /** {@code man 2 close}. */
+    /** Closes a file descriptor; see close(2). */
     int close(int fd);
   }
 
@@ -73,8 +78,8 @@ final class NativeFiles {
   private NativeFiles() {}
 
   /**
-   * Whether anybody has a file open for writing: then there is no read lease on it. Where that
-   * cannot be told, which is said once, nobody has.
+   * Returns whether any process has the file open for writing, in which case the kernel refuses a
+   * read lease. If leases are unavailable, logs one warning and returns false.
    */
   static boolean isBeingWritten(Path file) {
     int flags = OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_NONBLOCK.intValue();
@@ -83,8 +88,8 @@ final class NativeFiles {
       return unknown(file);
     }
     try {
-      // Who opens the file for writing in this moment waits for the lease's end, and the holder is
-      // sent a signal: SIGIO would end this process, SIGURG is ignored.
+      // If a process opens the file for writing during the lease, the kernel signals this process.
+      // The default SIGIO would kill the daemon, whereas SIGURG is ignored.
       if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
         return unknown(file);
       }
@@ -110,7 +115,7 @@ final class NativeFiles {
     return false;
   }
 
-  /** Has all on disk that was written to the file system that a file or directory is in. */
+  /** Flushes all pending writes of the file system that contains the given path. */
   static void sync(Path file) throws IOException {
     int fd = LIBC.open(file.toString(), OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
@@ -137,9 +142,12 @@ final class NativeFiles {
     }
   }
 
-  /** Opens {@code root} or a directory below it, and follows no link in {@code path}. */
+  /**
+   * Opens {@code root} or a directory below it, without following symbolic links in {@code path}.
+   */
   static Directory openDirectory(Path root, String path) throws IOException {
-    // O_NONBLOCK keeps a pipe in a directory's place from blocking; using it then fails.
+    // O_NONBLOCK prevents the open from blocking if the directory was replaced by a named pipe.
+    // Using the descriptor then fails.
     int flags = OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue();
     Directory at = openAt(AT_FDCWD, root.toString(), flags);
     for (String name : path.isEmpty() ? new String[0] : path.split("/", -1)) {
@@ -158,7 +166,10 @@ final class NativeFiles {
     return new Directory(fd);
   }
 
-  /** Returns an extended attribute, or no bytes if it or the file is absent. Follows no link. */
+  /**
+   * Returns an extended attribute, or an empty array if the attribute or the file does not exist.
+   * Does not follow symbolic links.
+   */
   static byte[] attribute(Path file, String name) throws IOException {
     byte[] path = bytes(file.toString());
     byte[] value = new byte[0];
@@ -207,7 +218,10 @@ final class NativeFiles {
         : new IOException("cannot " + action + " " + file + ": " + text(error));
   }
 
-  /** As {@link Thread#yield}, during which Java 17 cannot begin a garbage collection. */
+  /**
+   * Yields the CPU through libc. {@link Thread#yield} is avoided because Java 17 cannot start a
+   * garbage collection during that call.
+   */
   static void yieldProcessor() {
     LIBC.sched_yield();
   }

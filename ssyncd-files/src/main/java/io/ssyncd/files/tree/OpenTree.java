@@ -20,11 +20,15 @@ import java.util.Deque;
 import java.util.Set;
 
 /**
- * A tree that is changed from within: each directory is opened from the one above it, and no link
- * is followed. Who owns a directory in it could else have root write anywhere. Not thread-safe.
+ * Modifies a directory tree without following symbolic links, by opening each directory relative to
+ * its parent. Otherwise the owner of a subdirectory could make root write anywhere. Not
+ * thread-safe.
  */
 final class OpenTree implements Closeable {
-  /** The name, in {@code .ssyncd}, of the file that has just left the live tree. */
+  /**
+   * The name, in {@code .ssyncd}, of the file that was just replaced or removed in the live
+   * directory.
+   */
   static final String OUTGOING = "outgoing";
 
   private final Path root;
@@ -40,7 +44,10 @@ final class OpenTree implements Closeable {
     levels.push(new Level("", open(root)));
   }
 
-  /** Opens the directory that a tree begins with: links on the way to it are its owner's will. */
+  /**
+   * Opens the top directory of a tree. Symbolic links in {@code root} itself are trusted and
+   * followed.
+   */
   static SecureDirectoryStream<Path> open(Path root) throws IOException {
     DirectoryStream<Path> stream = Files.newDirectoryStream(root);
     if (stream instanceof SecureDirectoryStream<Path> secure) {
@@ -53,7 +60,7 @@ final class OpenTree implements Closeable {
             + " (openat)");
   }
 
-  /** The directory that something is in. Valid until the next call. */
+  /** Opens the parent directory of a path. The result is valid until the next call. */
   private SecureDirectoryStream<Path> above(String path) throws IOException {
     String directory = TreeRules.parent(path);
     while (!isAt(levels.element().path(), directory)) {
@@ -93,13 +100,14 @@ final class OpenTree implements Closeable {
   }
 
   /**
-   * Renames a file or link of {@code own} into this tree. What it replaces is left at {@link
-   * #OUTGOING} there, if the file system can swap files.
+   * Renames a file or symbolic link from {@code own} into this tree. If the file system can
+   * exchange files atomically, the replaced file ends up at {@link #OUTGOING} in {@code own}.
    */
   void replace(OpenTree own, String source, String path) throws IOException {
     steps.next("rename " + path);
     keepAcl(root.resolve(path), own.root.resolve(source));
-    // Under its staged name, the replaced file would pass for the version's after a crash.
+    // Rename the staged file first. If the exchange left the replaced file under the staged name,
+    // crash recovery would mistake it for the new version's file.
     SecureDirectoryStream<Path> home = own.levels.getLast().stream();
     own.above(source).move(name(source), home, name(OUTGOING));
     String parent = TreeRules.parent(path);
@@ -110,7 +118,10 @@ final class OpenTree implements Closeable {
     }
   }
 
-  /** A file that replaces one with an ACL gets that ACL before it becomes visible. */
+  /**
+   * Copies the live file's ACL, if any, to its staged replacement before the replacement becomes
+   * visible.
+   */
   private static void keepAcl(Path live, Path staged) throws IOException {
     if (Files.isRegularFile(live, LinkOption.NOFOLLOW_LINKS)
         && Acls.has(live)
@@ -120,7 +131,7 @@ final class OpenTree implements Closeable {
     }
   }
 
-  /** Takes a file or link out of this tree, and leaves it at {@link #OUTGOING} in {@code own}. */
+  /** Moves a file or symbolic link out of this tree, to {@link #OUTGOING} in {@code own}. */
   void remove(String path, OpenTree own) throws IOException {
     steps.next("delete " + path);
     above(path).move(name(path), own.levels.getLast().stream(), name(OUTGOING));
@@ -132,8 +143,8 @@ final class OpenTree implements Closeable {
   }
 
   /**
-   * Gives a directory the owner, the group and the mode of an entry. At no moment does it grant
-   * more than both the old and the new state do. A directory with an ACL keeps it.
+   * Sets a directory's owner, group and mode from a manifest entry. No intermediate state grants
+   * more access than both the old and the new state. An existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
     boolean hasAcl = restrict(path, directory);
@@ -145,7 +156,7 @@ final class OpenTree implements Closeable {
   }
 
   /**
-   * Removes the permissions of a directory's group and of others that an entry does not grant.
+   * Removes the group and other permissions of a directory that the manifest entry does not grant.
    *
    * @return whether the directory has an ACL
    */
@@ -165,7 +176,10 @@ final class OpenTree implements Closeable {
     }
   }
 
-  /** As {@link #setOwnerAndMode}, for a file or link whose content stays. */
+  /**
+   * Sets the owner, group and mode of a file or symbolic link without changing its content. See
+   * {@link #setOwnerAndMode}.
+   */
   void setFileAccess(TreeEntry entry) throws IOException {
     steps.next("chmod " + entry.path());
     Path file = root.resolve(entry.path());
@@ -185,7 +199,10 @@ final class OpenTree implements Closeable {
     owners.set(view, entry);
   }
 
-  /** Gives a file the time that it should have, if it has another one and is as it was seen. */
+  /**
+   * Sets a file's modification time from a manifest entry, unless the file has changed since the
+   * scan.
+   */
   void setTime(TreeEntry entry, Stat is) throws IOException {
     if (entry.type() == Type.FILE
         && is.modifiedNanos() != entry.modifiedMs() * Stat.NANOS
@@ -200,7 +217,10 @@ final class OpenTree implements Closeable {
         .getFileAttributeView(name(path), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
   }
 
-  /** Lets go of all directories but the first: one of them is going to be another. */
+  /**
+   * Closes all open directories except the top one. Call this before moving or replacing a
+   * subdirectory.
+   */
   void rewind() throws IOException {
     while (levels.size() > 1) {
       levels.pop().stream().close();

@@ -13,9 +13,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file that a switch has just taken out of the live tree, at {@link OpenTree#OUTGOING}. It is
- * inspected before it is deleted, because a user may have written it after the switch's last look.
- * A link beside it names its path, so that recovery after a crash can inspect it too.
+ * Inspects the file that a version switch has just moved to {@link OpenTree#OUTGOING} before
+ * deleting it, because a user may have written to the file after the switch last checked it. A
+ * symbolic link records the file's original path, so that crash recovery can inspect it too.
  */
 final class Outgoing {
   private final Path file;
@@ -35,27 +35,32 @@ final class Outgoing {
     this.version = version;
   }
 
-  /** Returns whether a file had to be preserved. */
+  /** Returns whether any replaced file had to be saved as a conflict copy. */
   boolean preserved() {
     return preserved;
   }
 
-  /** Records the path that is about to be replaced or deleted. {@link #discard} must follow. */
+  /**
+   * Records the path that is about to be replaced or deleted. The caller must call {@link #discard}
+   * afterwards.
+   */
   void expect(String path) throws IOException {
     Path unused = Files.createSymbolicLink(origin, Path.of(path));
   }
 
   /**
-   * Deletes the file, and preserves it first if a user wrote it after the last look.
+   * Deletes the replaced file, but saves a conflict copy first if the file was written after the
+   * last check.
    *
-   * @param seen the file at that look; null if there was none
-   * @param scanned the file at the scan that the switch is based on; null if there was none
+   * @param seen the file's attributes at that check; null if the file did not exist
+   * @param scanned the file's attributes at the scan on which the switch is based; null if the file
+   *     did not exist
    */
   void discard(String path, @Nullable Stat seen, @Nullable Stat scanned) throws IOException {
     steps.next("discard " + path);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-      // A writer is looked for first, because one that closes the file has changed its time by
-      // then.
+      // Check for a writer before reading the attributes. A writer that closes the file in between
+      // has already changed the modification time.
       boolean open = isOpen();
       Stat is = Stat.of(file);
       if (scanned != null
@@ -76,7 +81,10 @@ final class Outgoing {
     Files.deleteIfExists(origin);
   }
 
-  /** Deletes what an interrupted switch left, and preserves it first unless a version has it. */
+  /**
+   * Deletes the replaced file that an interrupted switch left behind. Saves a conflict copy first
+   * unless one of the versions has the same content.
+   */
   void recover(List<Map<String, TreeEntry>> versions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       String path =

@@ -22,24 +22,25 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Whose files are: hosts know users and groups by name. One that has no name where a file comes
- * from travels as its number, as rsync has it. Not thread-safe, and for one use: users come and go.
+ * Resolves and applies file owners and groups, which are replicated by name. As in rsync, an ID
+ * without a name on the source host is replicated as a number. Use an instance for one operation
+ * only, because it caches accounts. Not thread-safe.
  */
 final class Owners {
   private static final UserPrincipalLookupService USERS =
       FileSystems.getDefault().getUserPrincipalLookupService();
 
-  /** Asked once: ten thousand files belong to a few. */
+  /** Caches user lookups, because many files usually share a few owners. */
   private final Map<String, UserPrincipal> users = new HashMap<>();
 
   private final Map<String, GroupPrincipal> groups = new HashMap<>();
 
   /**
-   * Looks whether this host knows them all, by the same names: a number that is somebody here, or
-   * two names for one, would read back as an edit.
+   * Checks that all owners and groups in a manifest exist on this host and read back under the same
+   * names. Otherwise a numeric ID that has a local name, or an alias, would look like a local edit.
    *
-   * @param own a directory for a file to try it with
-   * @throws RefusedException if not
+   * @param own a directory in which to create a test file
+   * @throws RefusedException if an owner or group is unknown or has another name
    */
   void check(Manifest manifest, Path own) throws IOException, RefusedException {
     checkKnown(manifest);
@@ -108,7 +109,9 @@ final class Owners {
     return group;
   }
 
-  /** Gives something the owner, the group and the mode that an entry says; links have no mode. */
+  /**
+   * Sets the owner, group and mode from a manifest entry. The mode is skipped for symbolic links.
+   */
   void set(PosixFileAttributeView view, TreeEntry entry) throws IOException {
     setOwner(view, entry);
     if (entry.type() != Type.LINK) {
@@ -124,7 +127,10 @@ final class Owners {
   static Set<PosixFilePermission> permissions(int mode) {
     Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
     int bit = 0400;
-    for (PosixFilePermission each : PosixFilePermission.values()) { // the owner's first
+    for (PosixFilePermission each :
+        PosixFilePermission
+            .values()) { // The enum constants are in the order of the mode bits, starting with the
+                         // owner's read bit.
       if ((mode & bit) != 0) {
         all.add(each);
       }

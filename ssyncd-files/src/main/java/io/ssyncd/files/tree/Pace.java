@@ -7,26 +7,34 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * Leaves processors and disk to sessions while threads go through many files; without sessions, or
- * with a processor to spare, these lose no time. A lower priority would not do: {@code reload}
- * would inherit it, and on a busy host such a thread would hold all others up at the next garbage
- * collection. Thread-safe.
+ * Throttles threads that process many files, so that session replication gets the CPU and the disk
+ * first. There is no delay while no sessions are replicated or a CPU is idle. A lower thread
+ * priority is unsuitable: the {@code reload} command would inherit it, and on a busy host the
+ * thread would delay every garbage collection. Thread-safe.
  */
 final class Pace {
   private static final long LEAST_WORK_NANOS = 200_000;
 
-  /** If giving way took longer, somebody wanted the processor, and will again in a moment. */
+  /**
+   * A yield that takes longer than this shows that another thread needed the CPU and will probably
+   * need it again.
+   */
   private static final long WANTED_NANOS = 50_000;
 
   private static final long REST_NANOS = 2_000_000;
 
-  /** However busy the host is, a thread waits no more than so many times as long as it works. */
+  /**
+   * However busy the host is, a throttled thread waits at most this many times as long as it works.
+   */
   private static final int MOST_WAIT = 15;
 
-  /** A sync of the log waits for all that is on its way to the disk. */
+  /**
+   * Limits unflushed file data, because an fsync of the Raft log waits for all pending writes to
+   * the disk.
+   */
   private static final long MOST_UNSYNCED_BYTES = 2 * 1024 * 1024;
 
-  /** What a file takes beside its contents, roughly. */
+  /** The approximate disk overhead of a file in addition to its content. */
   private static final int PAGE_BYTES = 4096;
 
   private static final ThreadLocal<long[]> WORKS_UNTIL_NANOS =
@@ -40,7 +48,10 @@ final class Pace {
     traffic = sessionsCome;
   }
 
-  /** Between two files, or pieces of one. */
+  /**
+   * Yields the CPU if sessions are being replicated. Call this between files, or between the chunks
+   * of a file.
+   */
   void giveWay() {
     long[] until = WORKS_UNTIL_NANOS.get();
     long before = System.nanoTime();
@@ -57,7 +68,10 @@ final class Pace {
     until[0] = after + Math.max(LEAST_WORK_NANOS, (after - before) / MOST_WAIT);
   }
 
-  /** The same after a write below a directory, whose disk gets it in small steps. */
+  /**
+   * Accounts for a write below {@code directory} and yields the CPU. While sessions are being
+   * replicated, also flushes the data to disk in small portions.
+   */
   void wrote(Path directory, int bytes) throws IOException {
     if (unsyncedBytes.addAndGet(bytes + PAGE_BYTES) > MOST_UNSYNCED_BYTES) {
       unsyncedBytes.set(0);

@@ -11,8 +11,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Small contents that came together, for one file: to make a file costs more than to write 10 KB
- * into it. It is named by the hash of its table, and never changed. Big-endian:
+ * Combines small blobs into one immutable file, because creating a file costs more than writing 10
+ * KB. The file is named after the hash of its index. The format is big-endian:
  *
  * <pre>
  * pack:  table | contents[n]
@@ -24,7 +24,7 @@ import java.util.Map;
 final class Pack {
   static final String SUFFIX = ".pack";
 
-  /** So much is written anew when one of its contents is dropped. */
+  /** The size at which a pack is full. Deleting one blob rewrites about this many bytes at most. */
   private static final int FULL_BYTES = 1024 * 1024;
 
   private static final int ROW_BYTES = Hash.LENGTH + Integer.BYTES;
@@ -78,7 +78,10 @@ final class Pack {
     Contents.write(to, piece.flip());
   }
 
-  /** What the table of one says; nothing if that is damaged. */
+  /**
+   * Returns the location of each blob in a pack file, or an empty map if the pack's index is
+   * damaged.
+   */
   static Map<Hash, Place> read(Path file) throws IOException {
     ByteBuffer table;
     try (InputStream from = Files.newInputStream(file)) {

@@ -10,9 +10,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 
-/** Where some contents lie: a piece of a file, or all of it. */
+/** The location of a blob: a byte range of a pack, or a complete file. */
 record Place(Path file, long offset, long length) {
-  /** Reads them from one of their bytes on; an {@link EOFException} if the file was cut short. */
+  /**
+   * Opens the blob at a byte offset. The stream throws {@link EOFException} if the file is
+   * truncated.
+   */
   InputStream open(long from) throws IOException {
     FileChannel channel = FileChannel.open(file);
     return new InputStream() {
@@ -45,7 +48,10 @@ record Place(Path file, long offset, long length) {
     };
   }
 
-  /** Whether these contents are there, as a reading of them shows. */
+  /**
+   * Reads the blob and returns whether it has the given hash. Returns false if the file is missing
+   * or truncated.
+   */
   boolean holds(Hash hash) throws IOException {
     MessageDigest digest = Hash.digest();
     byte[] piece = Contents.piece().array();

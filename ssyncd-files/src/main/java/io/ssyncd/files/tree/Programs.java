@@ -11,9 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Runs a set's {@code check} and {@code reload}, as hooks are run. */
+/**
+ * Runs a file set's {@code check} and {@code reload} commands, with the same safety rules as hooks.
+ */
 final class Programs {
-  /** Less than the cluster waits for a member's word. */
+  /** Must be shorter than the time for which the leader waits for a member to prepare a version. */
   private static final Duration CHECK_TIME = Duration.ofSeconds(50);
 
   private static final Duration RELOAD_TIME = Duration.ofSeconds(60);
@@ -21,9 +23,9 @@ final class Programs {
   private static final int MOST_TEXT = 1_000;
 
   /**
-   * In a mount namespace of its own: the live tree is mounted into the staged one, whose links to
-   * what no version has lead there; then the staged one takes its place. Constant: what differs are
-   * arguments.
+   * The shell script that runs the check command in a private mount namespace. It mounts the live
+   * directory inside the staged one, so that links to ignored files resolve, and then mounts the
+   * staged directory over the live path. All variable parts are passed as arguments.
    */
   private static final String AT_THE_REAL_PATH =
       "[ ! -d \"$1/.ssyncd\" ] || mount --bind \"$2\" \"$1/.ssyncd\" || exit 125; "
@@ -40,7 +42,10 @@ final class Programs {
     return !set.check().isEmpty();
   }
 
-  /** Checks a staged tree as if it were live; what else runs on this host sees nothing of it. */
+  /**
+   * Runs the check command with the staged directory mounted at the live path. Other processes do
+   * not see that mount.
+   */
   void check(Path staged) throws RefusedException {
     List<String> command =
         new ArrayList<>(
@@ -64,10 +69,10 @@ final class Programs {
   }
 
   /**
-   * Runs a program, if there is one.
+   * Runs a command, or does nothing if none is configured.
    *
-   * @param configured as the configuration has it
-   * @param command that, or what runs it
+   * @param configured the command as it appears in the configuration
+   * @param command the command line to execute, which may wrap the configured command
    */
   private void run(Reason reason, List<String> configured, List<String> command, Duration time)
       throws RefusedException {

@@ -11,28 +11,35 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * Bounds the time for which files that do not settle delay the other edits of a tree.
+ * Limits how long continuously changing files can delay the publication of other edits.
  *
- * <p>A <i>hold</i> begins with the first change, and normally ends with a scan of the quiet tree.
- * If it reaches its limit first, a scan is <i>forced</i>: it withholds the paths that are open or
- * have just changed, and the rest is published. Those paths are then <i>restless</i>. Their changes
- * start no further hold, so other edits are published after the usual {@code settle}. Files with
- * ever new names never become restless in time, so they cause one forced scan per limit.
+ * <p>A <i>hold</i> begins with the first change, and normally ends with a scan after the quiet
+ * period {@code settle}. If the hold reaches its time limit first, a scan is <i>forced</i>: it
+ * withholds the paths that are open or have just changed, and the rest is published. The withheld
+ * paths then count as <i>unstable</i>. Their changes start no further hold, so other edits are
+ * published after the usual quiet period. Files with ever new names never become unstable in time,
+ * so they cause one forced scan per time limit.
  *
- * <p>Used by the set's thread only.
+ * <p>Used only by the file set's thread.
  */
 final class Settling {
   private static final Duration SHORTEST_LIMIT = Duration.ofSeconds(10);
   private static final int SETTLES_PER_LIMIT = 10;
 
-  /** Twice the files of a full set. Beyond it, changes count as lost. */
+  /**
+   * The maximum number of tracked paths, which is twice a file set's file limit. Beyond it, change
+   * events are treated as lost.
+   */
   private static final int MOST_RECENT = 20_000;
 
   private final Duration settle;
   private final long limitNanos;
   private final LongSupplier nanos;
 
-  /** When each path last changed. A scan drops the paths that have settled. */
+  /**
+   * The time at which each path last changed. A scan removes the paths whose quiet period has
+   * passed.
+   */
   private final Map<String, Long> recent = new HashMap<>();
 
   private Set<String> restless = Set.of();
@@ -43,7 +50,7 @@ final class Settling {
   private long scannedNanos;
   private boolean forced;
 
-  /** Whether the tree has not been quiet since a scan was forced. */
+  /** Whether files have kept changing without a quiet period since the last forced scan. */
   private boolean churning;
 
   Settling(Duration settle, LongSupplier nanos) {
@@ -52,7 +59,10 @@ final class Settling {
     this.nanos = nanos;
   }
 
-  /** Records a change, and returns whether other edits must wait for it to settle. */
+  /**
+   * Records a change, and returns whether it restarts the quiet period that other edits must wait
+   * for.
+   */
   boolean changed(String path) {
     if (recent.size() >= MOST_RECENT) {
       recent.clear();
@@ -62,7 +72,7 @@ final class Settling {
     return !isRestless(path);
   }
 
-  /** Returns when a path last changed, or {@link Long#MIN_VALUE} if it has settled. */
+  /** Returns when a path last changed, or {@link Long#MIN_VALUE} if it has not changed recently. */
   long changedNanos(String path) {
     return recent.getOrDefault(path, Long.MIN_VALUE);
   }
@@ -84,7 +94,10 @@ final class Settling {
     holding = false;
   }
 
-  /** Restless paths are polled, because no event reports that a file was closed. */
+  /**
+   * Returns the time until a scan is due regardless of events. Continuously changing paths are
+   * polled, because no event reports that a file was closed.
+   */
   long dueInNanos(long now) {
     if (holding) {
       return limitNanos - (now - heldNanos);
@@ -101,7 +114,7 @@ final class Settling {
     holding &= !forced;
   }
 
-  /** Returns whether the last scan is to be published although the tree has not settled. */
+  /** Returns whether the last scan must be published although files are still changing. */
   boolean isForced() {
     return forced;
   }
@@ -114,28 +127,33 @@ final class Settling {
     return Snapshot.isAtOrBelow(restless, path);
   }
 
-  /** Returns whether the time is over for which this path may delay the others. */
+  /**
+   * Returns whether a changing path has delayed other edits for long enough, so that they may be
+   * published without it.
+   */
   boolean mayWithhold(String path) {
     return churning || isRestless(path);
   }
 
   /**
-   * The same for a reload or {@code files write}. They wait no longer with a long {@code settle},
-   * because the leader rolls back a version whose reload is late.
+   * Returns whether a reload or {@code files write} may proceed without a changing path. A long
+   * {@code settle} setting does not extend this wait, because the leader rolls back a version whose
+   * reload is late.
    */
   boolean mayOmit(String path) {
     return mayWithhold(path)
         || (holding && nanos.getAsLong() - heldNanos >= SHORTEST_LIMIT.toNanos());
   }
 
-  /** Returns the paths that a scan withholds because they have just changed. */
+  /** Returns the paths that a scan leaves unpublished because they have just changed. */
   Set<String> changing(Found found, Manifest base) {
     Set<String> changing = justDeleted(found, base);
     if (churning || !restless.isEmpty()) {
       Set<String> published = base.byPath().keySet();
       for (TreeEntry entry : found.entries.values()) {
         String path = entry.path();
-        // In a published directory, each file settles on its own.
+        // A change to an already published directory does not count, because its files are tracked
+        // individually.
         boolean changed =
             entry.type() == Type.DIRECTORY
                 ? recent.containsKey(path) && !published.contains(path)
@@ -164,7 +182,10 @@ final class Settling {
     return deleted;
   }
 
-  /** Replaces the restless paths with those that a scan has withheld as open or changing. */
+  /**
+   * Sets the paths that count as continuously changing: those that the last scan left unpublished
+   * because they were open or had just changed.
+   */
   void withheld(Set<String> paths) {
     restless = Set.copyOf(paths);
   }

@@ -16,8 +16,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The live tree as this host would publish it. Each withheld path, with everything below it, is as
- * the base version has it, so that it counts neither as an edit nor as a deletion.
+ * The live directory as this member would publish it. A withheld (unpublishable) path, with
+ * everything below it, keeps its state from the installed version, so that it counts neither as an
+ * edit nor as a deletion.
  */
 final class Snapshot {
   private final Found found;
@@ -27,10 +28,10 @@ final class Snapshot {
   private final List<Withheld> withheld = new ArrayList<>();
 
   /**
-   * Combines a reading with the version that the tree is at.
+   * Combines a scan result with the installed version.
    *
-   * @param changing paths to withhold in addition to those that the reader withheld
-   * @throws RefusedException if the result breaks a rule for versions
+   * @param changing paths to leave unpublished in addition to those that the scan withheld
+   * @throws RefusedException if the result is not a valid version
    */
   Snapshot(Found found, Mark base, Collection<String> changing) throws RefusedException {
     this(found, base, found.withheld, changing);
@@ -50,7 +51,8 @@ final class Snapshot {
   private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(found.entries);
     all.keySet().removeIf(this::withholds);
-    // In a locale that cannot spell a name, the reader cannot tell which file it has skipped.
+    // If the locale cannot decode some names, the scan cannot tell which published files it has
+    // skipped.
     boolean blind = found.misnamed.containsValue(Cause.LOCALE);
     for (TreeEntry entry : before.values()) {
       if (withholds(entry.path()) || (blind && !FileNames.canEncode(entry.path()))) {
@@ -70,7 +72,10 @@ final class Snapshot {
     return combined;
   }
 
-  /** A directory that was deleted or replaced stays for as long as a withheld entry needs it. */
+  /**
+   * Adds an entry from the installed version, together with any parent directories that were
+   * deleted or replaced locally.
+   */
   private static void putWithParents(
       TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
     all.put(entry.path(), entry);
@@ -93,7 +98,7 @@ final class Snapshot {
     return false;
   }
 
-  /** Returns the same reading with more paths withheld. */
+  /** Returns a copy that also leaves the given paths unpublished. */
   Snapshot without(Collection<String> changing) throws RefusedException {
     return new Snapshot(found, base, causes, changing);
   }
@@ -110,7 +115,10 @@ final class Snapshot {
     return manifest;
   }
 
-  /** Returns the paths to report. One that is rewritten with its published contents is not. */
+  /**
+   * Returns the unpublished paths to report. Omits changing files that currently match their
+   * published state.
+   */
   List<Withheld> withheld() {
     return List.copyOf(withheld);
   }

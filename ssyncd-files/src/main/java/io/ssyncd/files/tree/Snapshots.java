@@ -18,8 +18,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns readings of the live tree into what this host publishes, and decides which paths to wait
- * for and which to withhold. Used by the set's thread only, except for {@link #withheld}.
+ * Turns scans of the live directory into the tree that this member publishes. Decides which
+ * changing files to wait for and which to leave unpublished. Used only by the file set's thread,
+ * except for {@link #withheld}.
  */
 final class Snapshots {
   private final Path root;
@@ -29,13 +30,13 @@ final class Snapshots {
   private @Nullable Snapshot scanned;
   private volatile List<Withheld> withheld = List.of();
 
-  /** Reads the live tree. */
+  /** Scans the live directory. */
   @FunctionalInterface
   interface Reading {
     Found read() throws IOException, RefusedException;
   }
 
-  /** Returns the version that the live tree is at. */
+  /** Supplies the marker of the version that is installed in the live directory. */
   @FunctionalInterface
   interface Base {
     Mark get() throws IOException;
@@ -48,7 +49,7 @@ final class Snapshots {
     this.collector = collector;
   }
 
-  /** Scans the tree for automatic publication, and updates the watches. */
+  /** Scans the live directory for automatic publication, and updates the inotify watches. */
   Snapshot scan(Reading reading, Base base) throws IOException, RefusedException {
     watch.scanBegins();
     scanned = null;
@@ -94,7 +95,7 @@ final class Snapshots {
     return all;
   }
 
-  /** Returns the open files that the other edits still wait for. */
+  /** Returns the files that are open for writing and still delay the publication of other edits. */
   private static List<Withheld> awaited(Found found, Predicate<String> overdue) {
     return found.withheld.entrySet().stream()
         .filter(each -> each.getValue() == Cause.OPEN && !overdue.test(each.getKey()))
@@ -102,16 +103,16 @@ final class Snapshots {
         .toList();
   }
 
-  /** Returns the last scan if it is still the one to publish, or else null. */
+  /** Returns the result of the last scan if it is still valid for publishing; otherwise null. */
   @Nullable Snapshot scanned(long liveVersion) {
     Snapshot last = scanned;
     return last != null && last.baseVersion() == liveVersion && watch.isScanCurrent() ? last : null;
   }
 
   /**
-   * Takes the tree as it is at this moment, including closed files that have not settled.
+   * Returns the directory's current state without waiting for the quiet period.
    *
-   * @throws RefusedException if a file is open for writing and is still waited for
+   * @throws RefusedException if a file is open for writing and has not yet exceeded its time limit
    */
   Snapshot now(Found found, Mark base) throws RefusedException {
     watch.note();
@@ -124,10 +125,10 @@ final class Snapshots {
   }
 
   /**
-   * Stores the contents of a snapshot, and returns it without the restless files that have changed
-   * since it was taken.
+   * Copies the files into the blob store, and returns the tree without the continuously changing
+   * files that have changed since the scan.
    *
-   * @throws RefusedException if another file has changed since
+   * @throws RefusedException if any other file has changed since the scan
    */
   Snapshot store(Snapshot snapshot) throws IOException, RefusedException {
     List<String> changed = collector.keep(root, snapshot.manifest());
@@ -140,8 +141,9 @@ final class Snapshots {
   }
 
   /**
-   * Stores the contents of a snapshot and of the files that it withholds, and returns the tree that
-   * the service would read. A withheld file that has changed since the reading counts as unedited.
+   * Copies all files into the blob store, including the unpublishable ones, and returns the
+   * manifest of what the service would read. An unpublishable file that has changed since the scan
+   * counts as unedited.
    */
   Manifest storeWithWithheld(Snapshot snapshot, Found found, Mark base)
       throws IOException, RefusedException {
@@ -159,7 +161,7 @@ final class Snapshots {
     return Manifest.of(entries.values());
   }
 
-  /** Returns whether two readings differ in a path that may still delay a reload. */
+  /** Returns whether two scans differ in a path that may still delay a reload. */
   boolean editedBetween(Found earlier, Found later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());
     later.entries.forEach(
@@ -173,7 +175,10 @@ final class Snapshots {
     return !edited.stream().allMatch(settling::mayOmit);
   }
 
-  /** Returns what the last scan withheld, except for open files that are still waited for. */
+  /**
+   * Returns the paths that the last scan left unpublished, except open files that still delay
+   * publishing.
+   */
   List<Withheld> withheld() {
     return withheld;
   }

@@ -35,11 +35,15 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A version beside the live tree, on the same mount, where only root looks: {@code
- * PATH/.ssyncd/VERSION}. All in it is whole, for it has another name until then. Not thread-safe.
+ * A version that is staged in {@code PATH/.ssyncd/VERSION}, on the same mount as the live directory
+ * and accessible only to root. The directory gets that name only when it is complete. Not
+ * thread-safe.
  */
 final class StagedTree {
-  /** Where a single thing is made, in the directory above. */
+  /**
+   * The name in {@code .ssyncd} under which a single entry is created before it is renamed into
+   * place.
+   */
   static final String MADE = "made";
 
   private final Path own;
@@ -59,16 +63,20 @@ final class StagedTree {
   }
 
   /**
-   * Holds of a version what the live tree has not. If there is a check, it sees the whole version.
+   * Stages the entries that differ from the live directory. If a check command is configured,
+   * stages the complete version and runs the command.
    *
-   * @param done hears how many entries it has written
-   * @throws RefusedException if the check says no
+   * @param done receives the number of entries written so far
+   * @throws RefusedException if the check command fails
    */
   void fill(Manifest next, Found live, Programs programs, IntConsumer done)
       throws IOException, RefusedException {
     begin(live);
     boolean whole = programs.haveCheck();
-    Set<String> same = new HashSet<>(); // nobody needs them on disk, once all was checked
+    Set<String> same =
+        new HashSet<>(); // Files that equal the live ones are needed only for the check command,
+                         // and are deleted
+    // afterwards.
     int written = 0;
     for (TreeEntry entry : next.entries()) {
       boolean differs = !entry.matches(live.entries.get(entry.path()));
@@ -92,7 +100,10 @@ final class StagedTree {
     }
   }
 
-  /** Whether the check has left it alone; if not, it is made anew when it goes live. */
+  /**
+   * Returns whether the check command left a staged entry unchanged. A changed entry is created
+   * again during the switch.
+   */
   private boolean isAsMade(TreeEntry entry) throws IOException {
     try {
       Stat is = Stat.of(root.resolve(entry.path()));
@@ -107,7 +118,10 @@ final class StagedTree {
     }
   }
 
-  /** Begins anew, alone, with the owner and the mode of the live tree's directory. */
+  /**
+   * Deletes all staged versions, and creates an empty staging directory with the owner and mode of
+   * the live directory.
+   */
   private void begin(Found live) throws IOException {
     steps.next("stage " + root.getFileName());
     try (DirectoryStream<Path> all = Files.newDirectoryStream(own, "[0-9]*")) {
@@ -126,9 +140,10 @@ final class StagedTree {
   }
 
   /**
-   * A directory in here with all that is below it, for one rename to bring them all.
+   * Returns a staged directory and all entries below it, so that one rename can install them.
    *
-   * @return nothing if it is not here, or holds what the version has not
+   * @return an empty list if the directory is not staged, or contains an entry that the version
+   *     lacks
    */
   List<TreeEntry> below(TreeEntry directory, Map<String, TreeEntry> version) {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
@@ -161,7 +176,7 @@ final class StagedTree {
     return root.resolve(TreeRules.parent(path));
   }
 
-  /** Puts something into its place in here. */
+  /** Creates an entry and its parent directories in the staging directory. */
   private void write(TreeEntry entry) throws IOException {
     Path to = unfinished.resolve(entry.path());
     String above = TreeRules.parent(entry.path());
@@ -171,7 +186,10 @@ final class StagedTree {
     make(entry, to);
   }
 
-  /** Makes something as it should be, at {@link #MADE}; a directory is empty. */
+  /**
+   * Creates a single file, symbolic link or empty directory at {@link #MADE}, with the entry's
+   * owner and mode.
+   */
   void make(TreeEntry entry) throws IOException {
     Files.deleteIfExists(own.resolve(MADE));
     make(entry, own.resolve(MADE));
@@ -189,7 +207,11 @@ final class StagedTree {
     owners.set(view, entry);
     if (entry.type() == Type.FILE) {
       FileTime modified = FileTime.fromMillis(entry.modifiedMs());
-      view.setTimes(modified, FileTime.from(Instant.now()), null); // without both, Java asks first
+      view.setTimes(
+          modified,
+          FileTime.from(Instant.now()),
+          null); // Pass both times, because Java otherwise makes an extra system call to read the
+                 // missing one.
     }
   }
 
@@ -216,8 +238,8 @@ final class StagedTree {
   }
 
   /**
-   * Shows what the live tree has and no version: whoever checks this one in its place finds it
-   * there, by links into the live tree, which is mounted at {@code .ssyncd} then.
+   * Makes the live directory's ignored files visible to the check command. Each becomes a symbolic
+   * link into {@code .ssyncd}, where the live directory is mounted during the check.
    */
   private void show(Set<String> left) throws IOException {
     if (left.isEmpty()) {
@@ -240,12 +262,13 @@ final class StagedTree {
   }
 
   private static void delete(Path staged) throws IOException {
-    // Were the live tree still mounted there, this would fail, and nothing of it be deleted.
+    // Delete the mount point first. If the live directory were still mounted there, this would fail
+    // before any live file is deleted.
     Files.deleteIfExists(staged.resolve(TreeRules.OWN));
     deleteAll(staged);
   }
 
-  /** Deletes a directory with all that is in it, if it is there; follows no links. */
+  /** Deletes a directory recursively if it exists. Does not follow symbolic links. */
   static void deleteAll(Path directory) throws IOException {
     if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
       return;

@@ -10,8 +10,8 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What the kernel says of a file, never of what a link leads to. Every edit changes it: the time of
- * change cannot be set back, unlike that of modification.
+ * The result of lstat(2) for a file. Every edit changes this value, because the ctime, unlike the
+ * modification time, cannot be set back.
  */
 record Stat(
     long size, long modifiedNanos, long changedNanos, long inode, int mode, int uid, int gid) {
@@ -22,10 +22,9 @@ record Stat(
   static final int SOCKET = 0140000;
   static final int PIPE = 0010000;
 
-  /** In a millisecond. */
   static final long NANOS = 1_000_000;
 
-  /** The kernel's clock for files ticks some hundred times a second. */
+  /** An upper bound for the granularity of the kernel's file timestamps. */
   private static final long TICK_MS = 50;
 
   static Stat of(Path file) throws IOException {
@@ -58,7 +57,7 @@ record Stat(
     return mode & 0777;
   }
 
-  /** Whether only the sticky bit keeps those who may write a directory off each other's files. */
+  /** Returns whether a directory has the sticky bit and is writable by its group or by others. */
   boolean needsStickyBit() {
     return (mode & 01000) != 0 && (mode & 0022) != 0;
   }
@@ -68,8 +67,8 @@ record Stat(
   }
 
   /**
-   * Whether an edit after this moment is sure to show: two within a tick of the kernel's clock may
-   * have the same time.
+   * Returns whether any later edit is certain to change the ctime. Two edits within one kernel
+   * clock tick may get the same timestamp.
    */
   boolean isSettled(long nowMs) {
     return TimeUnit.NANOSECONDS.toMillis(changedNanos) + TICK_MS < nowMs;

@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-/** Hears of each change of the disk before it is made: a test ends the process there. */
+/** Is notified before each change to the disk, so that tests can simulate a crash at that point. */
 interface Steps {
   Steps UNHEARD = what -> {};
 

@@ -17,12 +17,15 @@ final class Swap {
   private static final int RENAME_NOREPLACE = 1;
   private static final int RENAME_EXCHANGE = 2;
 
-  /** The target may appear and vanish between the two calls, but not for ever. */
+  /**
+   * Limits the retries if another program keeps creating and deleting the target between the two
+   * rename calls.
+   */
   private static final int MAX_ATTEMPTS = 10;
 
-  /** Public, because jnr-ffi generates a class for it. */
+  /** The libc binding. It is public because jnr-ffi generates an implementation. */
   public interface LibC {
-    /** {@code man 2 renameat2}; the paths end with a zero byte. */
+    /** Calls renameat2(2). Both paths must end with a zero byte. */
     int renameat2(int fromDirectory, byte[] from, int toDirectory, byte[] to, int flags);
   }
 
@@ -46,7 +49,7 @@ final class Swap {
         return true;
       }
       if (error != Errno.EEXIST.intValue()) {
-        // If the error is real, the caller's plain rename reports it.
+        // The caller falls back to a plain rename, which reports the error if it persists.
         log.debug("Cannot replace {} with an atomic exchange: {}", target, Errno.valueOf(error));
         return false;
       }

@@ -22,9 +22,9 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One way from the live tree, whatever it holds, to a version. Each file is replaced by a rename,
- * so that readers find the old one or the new one. Begun again after a crash, it ends the same: it
- * asks only what is there and what should be. Used once, by one thread.
+ * Updates the live directory from any state to a given version. Each file is replaced by a rename,
+ * so readers see either the old or the new file. The update only compares the actual with the
+ * wanted state, so it can be repeated after a crash. Use each instance once, on one thread.
  */
 final class Switch {
   private final Path root;
@@ -44,27 +44,31 @@ final class Switch {
   private final Set<String> abandoned = new TreeSet<>();
   private final Set<String> brought = new HashSet<>();
 
-  /** Directories that gain permissions. They do so last, once the files they hid are gone. */
+  /**
+   * The directories whose permissions become wider. They are changed last, after the old files that
+   * they protected are gone.
+   */
   private final List<TreeEntry> toOpen = new ArrayList<>();
 
   private boolean putAside;
 
   /**
-   * The manifests that a switch compares.
+   * The manifests that a version switch compares.
    *
-   * @param base the version that the directory held last
+   * @param base the previously installed version
    * @param unfinished the target of an earlier switch that could not be completed, or empty
-   * @param merged the incoming version with the local edits that stay
+   * @param incoming the version to install
+   * @param merged the incoming version plus the local edits that are kept
    */
   record Trees(Mark base, Manifest unfinished, Manifest incoming, Manifest merged) {}
 
   /**
-   * Nothing yet.
+   * Creates the update without changing the disk.
    *
-   * @param root of the live tree
-   * @param live what is there
-   * @param tree the live tree, opened
-   * @param own the directory that the staged one is in, opened
+   * @param root the path of the live directory
+   * @param live the scan of the live directory
+   * @param tree the opened live directory
+   * @param own the opened {@code .ssyncd} directory, which contains the staged version
    */
   Switch(
       Path root,
@@ -92,9 +96,16 @@ final class Switch {
     this.own = own;
   }
 
-  /** Goes it. New files come before old ones are deleted, which the old configuration may name. */
+  /**
+   * Performs the update. New files are installed before old ones are deleted, because the old
+   * configuration may still refer to the old files.
+   */
   void run() throws IOException {
-    NavigableSet<String> there = new TreeSet<>(Collections.reverseOrder()); // what is in it first
+    NavigableSet<String> there =
+        new TreeSet<>(
+            Collections
+                .reverseOrder()); // The reverse order puts a directory's contents before the
+                                  // directory itself.
     there.addAll(live.entries.keySet());
     there.addAll(live.strange);
     there.addAll(live.abandoned);
@@ -126,12 +137,15 @@ final class Switch {
     }
   }
 
-  /** A merge leaves alone what no version can hold, such as a link that leads out of the set. */
+  /**
+   * Returns whether a path must be removed. A merge keeps paths that cannot be replicated, such as
+   * symbolic links that point outside the file set.
+   */
   private boolean isUnwanted(String path) {
     return !wanted.containsKey(path) && !(plan.cause().merges() && live.strange.contains(path));
   }
 
-  /** Preserves the edits that the scan found with one sync, instead of one for each file. */
+  /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
   private void preserveKnownEdits(Set<String> there) throws IOException {
     for (String path : there) {
       TreeEntry found = live.entries.get(path);
@@ -148,17 +162,20 @@ final class Switch {
     aside.sync();
   }
 
-  /** Directories that could not be deleted, for there is something in them that is left alone. */
+  /** Returns the directories that could not be deleted because they contain ignored files. */
   Set<String> abandoned() {
     return abandoned;
   }
 
-  /** Whether something was edited here and is in no version. */
+  /** Returns whether the update saved any local edit as a conflict copy. */
   boolean putAside() {
     return putAside || outgoing.preserved();
   }
 
-  /** Whether a directory is where a file should be, or the other way round, here or above. */
+  /**
+   * Returns whether the path, or its nearest wanted ancestor, is a directory where the version has
+   * a file, or the reverse.
+   */
   private boolean isInTheWay(String path) throws IOException {
     for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
       TreeEntry next = wanted.get(at);
@@ -212,7 +229,10 @@ final class Switch {
 
   private void placeDirectory(TreeEntry entry) throws IOException {
     if (stat(entry.path()) == null) {
-      if (!wasCompleteAtScan(entry)) { // Otherwise its deletion is an edit that stays.
+      if (!wasCompleteAtScan(
+          entry)) { // A directory that was already correct at the scan has been deleted since, and
+                    // that deletion
+        // is kept as an edit.
         bringDirectory(entry);
       }
     } else if (!entry.matches(live.entries.get(entry.path()))) {
@@ -225,7 +245,10 @@ final class Switch {
     }
   }
 
-  /** Returns whether the scan found a directory and all below it as they are wanted. */
+  /**
+   * Returns whether the scan found a directory and all of its wanted contents in their target
+   * state.
+   */
   private boolean wasCompleteAtScan(TreeEntry directory) {
     String prefix = directory.path() + "/";
     return directory.matches(live.entries.get(directory.path()))
@@ -234,7 +257,7 @@ final class Switch {
             .allMatch(each -> each.matches(live.entries.get(each.path())));
   }
 
-  /** A new one comes with what is staged in it, by one rename. */
+  /** Installs a new directory together with its staged contents by a single rename. */
   private void bringDirectory(TreeEntry entry) throws IOException {
     List<TreeEntry> all = staged.below(entry, wanted);
     if (all.isEmpty()) {
@@ -258,25 +281,36 @@ final class Switch {
     TreeEntry sent = incoming.get(path);
     if (seen != null && entry.matches(found)) {
       if (entry.matches(sent)) {
-        tree.setTime(entry, seen); // what was edited a moment ago is newer, and stays
+        tree.setTime(
+            entry, seen); // An edit made since the scan is newer than the version, so it is kept.
       }
       return;
     }
-    if (!Merge.sameContent(entry, sent)) { // Local content with the version's owner and mode.
+    if (!Merge.sameContent(
+        entry, sent)) { // The local content is kept; only the version's owner and mode are applied.
       tree.setFileAccess(entry);
       return;
     }
     Stat is = stat(path);
     String source = version + "/" + path;
-    // It is not staged if it was edited here since, or if it keeps a local owner or mode.
+    // Create the file now if it was not staged, as after a local edit since staging, or if it keeps
+    // a local owner or mode.
     if (!staged.has(path) || !entry.matches(sent)) {
       staged.make(entry);
       source = StagedTree.MADE;
-      is = stat(path); // that took a while
+      is =
+          stat(
+              path); // Read the attributes again, because the live file may have changed while the
+                     // new one was
+      // written.
     }
     if (is != null) {
       keepEdits(path, is);
-    } else if (found != null && found.type() == entry.type()) { // It was deleted after the scan.
+    } else if (found != null
+        && found.type()
+            == entry
+                .type()) { // The file was deleted after the scan, so report that the switch undoes
+                           // the deletion.
       aside.reportUndone(Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
       aside.sync();
     }
@@ -285,7 +319,10 @@ final class Switch {
     outgoing.discard(path, is, seen);
   }
 
-  /** Puts aside what is in no version that is known, also if it came a moment ago or is to come. */
+  /**
+   * Saves a conflict copy if the file's content is in no known version, has changed since the scan,
+   * or is open for writing.
+   */
   private void keepEdits(String path, Stat is) throws IOException {
     TreeEntry found = live.entries.get(path);
     boolean edited = found == null || !isInVersion(found);
@@ -311,7 +348,10 @@ final class Switch {
                 || Merge.sameContent(found, unfinished.get(path))));
   }
 
-  /** During a roll-back, an edit that was not part of the outgoing version is a conflict. */
+  /**
+   * Returns the cause to record for a conflict copy. During a rollback, an edit that was not part
+   * of the rolled-back version counts as an ordinary conflict.
+   */
   private Cause causeFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK
             && (found == null || !Merge.sameContent(found, base.get(found.path())))
@@ -319,7 +359,7 @@ final class Switch {
         : plan.cause();
   }
 
-  /** What is there in this moment; null for nothing. */
+  /** Returns the current attributes of a path, or null if it does not exist. */
   private @Nullable Stat stat(String path) throws IOException {
     try {
       return Stat.of(root.resolve(path));

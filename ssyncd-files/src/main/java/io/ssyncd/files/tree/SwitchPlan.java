@@ -11,13 +11,17 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * How a switch treats local content. It is stored beside the journal, so that recovery after a
- * crash decides the same way. The journal itself keeps the format that release 1.0.0 reads.
+ * Specifies how a version switch treats local edits. The plan is stored next to the journal, so
+ * that crash recovery makes the same decisions. It is a separate file because the journal keeps the
+ * format of release 1.0.0.
  *
- * @param preserveBase whether the outgoing version's files count as this member's edits
+ * @param preserveBase whether the previous version's files count as this member's edits
  */
 record SwitchPlan(long version, Cause cause, boolean preserveBase) {
-  /** Returns the stored plan of a version. Without one, all local edits are displaced. */
+  /**
+   * Returns the stored plan for a version. If there is none, returns a plan that moves all local
+   * edits to conflict copies.
+   */
   static SwitchPlan read(Path file, long version) throws IOException {
     String stored;
     try {
@@ -36,7 +40,10 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
     return new SwitchPlan(version, Cause.INTERRUPTED, /* preserveBase= */ false);
   }
 
-  /** Must precede the journal, whose sync also covers this file's name. */
+  /**
+   * Writes the plan. Call this before writing the journal, whose sync also makes this file's
+   * directory entry durable.
+   */
   void write(Path file) throws IOException {
     try (FileChannel to = OwnFiles.create(file)) {
       Contents.write(to, ByteBuffer.wrap(encode().getBytes(StandardCharsets.UTF_8)));

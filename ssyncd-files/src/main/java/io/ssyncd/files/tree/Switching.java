@@ -24,7 +24,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Has a version take the live tree's place, and remembers that, whatever comes between. */
+/**
+ * Switches the live directory to a version under the protection of a journal, so that an
+ * interrupted switch is completed after a crash.
+ */
 final class Switching {
   private static final Logger log = LoggerFactory.getLogger(Switching.class);
 
@@ -59,20 +62,24 @@ final class Switching {
     this.planFile = own.resolve("plan");
   }
 
-  /** Never makes the tree's directory: its disk may not be mounted. */
+  /**
+   * Creates the private {@code .ssyncd} directory if it is missing. Never creates the file set's
+   * directory, because its disk may not be mounted.
+   */
   void makeOwn() throws IOException {
     if (!Files.isDirectory(own, LinkOption.NOFOLLOW_LINKS)) {
       Path unused = Files.createDirectory(own, OWNERS_ALONE);
     }
     Acls.makePrivate(set.path(), TreeRules.OWN);
-    // If the set is a git checkout, "git add" and "git clean" must not touch the copies.
+    // If the file set is a git checkout, "git add" and "git clean" must not touch the conflict
+    // copies.
     Path ignore = own.resolve(".gitignore");
     if (!Files.exists(ignore, LinkOption.NOFOLLOW_LINKS)) {
       OwnFiles.write(ignore, "*\n");
     }
   }
 
-  /** Remembers the local edits that a reading found. */
+  /** Records the local edits that a scan found, unless a version switch is in progress. */
   void observe(Found found) throws IOException {
     if (!marks.areBetween()) {
       history.observe(marks.live().manifest().byPath(), found.entries);
@@ -80,11 +87,11 @@ final class Switching {
   }
 
   /**
-   * Goes to a version, from wherever the tree is.
+   * Switches the live directory from any state to a version.
    *
-   * @param found what is there, if that is known. What a switch replaces or deletes it looks at
-   *     itself; an edit of another file stays, as one that comes a moment later
-   * @return whether something was put aside
+   * @param found a recent scan, or null to scan now. The switch checks each file again before
+   *     replacing or deleting it; newer edits of other files are kept
+   * @return whether any local edit was saved as a conflict copy
    */
   boolean go(SwitchPlan requested, Manifest next, @Nullable Found found) throws IOException {
     Mark held = marks.live();
@@ -97,7 +104,11 @@ final class Switching {
       if (held.version() == 0) {
         cause = Cause.FIRST_VERSION;
       } else if (unfinished != null) {
-        cause = Cause.INTERRUPTED; // A merge would take the other version's files for edits.
+        cause =
+            Cause
+                .INTERRUPTED; // Do not merge, because the files of the interrupted switch would be
+                              // mistaken for local
+        // edits.
       } else if (isEmptied(held, live)) {
         cause = Cause.EMPTIED;
       }
@@ -124,11 +135,11 @@ final class Switching {
     try {
       return reader.read(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
-      throw new IOException(e.getMessage(), e); // the directory is gone
+      throw new IOException(e.getMessage(), e); // The file set's directory is missing.
     }
   }
 
-  /** Ends what was begun before a crash. */
+  /** Restores a lost version marker, and completes a switch that was interrupted. */
   void end() throws IOException {
     if (marks.areGone()) {
       makeOwn();
@@ -174,10 +185,14 @@ final class Switching {
     return way.putAside();
   }
 
-  /** Records the deletions, owners and modes that a switch will undo, before it changes a file. */
+  /**
+   * Records the local deletions, owner changes and mode changes that a switch will undo, before the
+   * switch changes any file.
+   */
   private void reportUndone(SwitchPlan plan, Switch.Trees trees, Found live) throws IOException {
     long held = trees.base().version();
-    // The author of a first version has had its files, although the directory holds no version.
+    // The member that published a first version did have that version's files, although its
+    // directory has no version marker.
     boolean authored = held == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -191,14 +206,16 @@ final class Switching {
               each -> each.getValue().equals(UndoneChanges.state(unfinished.get(each.getKey()))));
     }
     if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
-      // These commands are how an operator asks for deleted files.
+      // The operator explicitly requested these files, so restoring a deleted file is not a
+      // conflict.
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().merges() ? Cause.CONFLICT : plan.cause();
     aside.reportUndone(local, cause, held, plan.version());
     if (plan.version() > held) {
       Map<String, String> remote = UndoneChanges.find(base, trees.incoming().byPath(), merged);
-      // A path that was deleted here too, and then created again, is a later step of one change.
+      // Skip paths that were also deleted locally and then created again, because the new file
+      // supersedes the remote deletion.
       remote.keySet().removeIf(history::wasDeleted);
       aside.reportUndone(remote, Cause.EDITED_HERE, held, plan.version());
     }
@@ -244,7 +261,10 @@ final class Switching {
     }
   }
 
-  /** Times become those of the other members, which know milliseconds. */
+  /**
+   * Marks a version that was published from the live directory as installed. Modification times are
+   * truncated to milliseconds, to match those on the other members.
+   */
   void acknowledge(long version, Manifest ours, @Nullable Found found) throws IOException {
     Mark next = new Mark(version, marks.live().abandoned(), ours);
     try (OpenTree tree = new OpenTree(set.path(), steps)) {

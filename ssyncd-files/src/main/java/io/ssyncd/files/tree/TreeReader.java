@@ -33,14 +33,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads a tree: of the files that it knows, only those that have changed. Directories and files are
- * opened from the directory above them, and no link is followed. What vanishes meanwhile is gone.
- * Not thread-safe.
+ * Scans a file set's directory, and hashes only the files that are new or changed. Each entry is
+ * opened relative to its parent, without following symbolic links. Entries that vanish during the
+ * scan count as deleted. Not thread-safe.
  */
 final class TreeReader {
   private static final Logger log = LoggerFactory.getLogger(TreeReader.class);
 
-  /** Java knows names by the locale that it was started in. */
+  /** Java encodes file names according to the locale in which the JVM was started. */
   private static final String NO_NAME =
       "has a name that the daemon's locale cannot represent. Start the daemon with LC_ALL=C.UTF-8";
 
@@ -55,9 +55,9 @@ final class TreeReader {
   private record Known(Stat stat, TreeEntry entry) {}
 
   /**
-   * Of a directory that may not be there yet.
+   * Creates a scanner for a directory that need not exist yet.
    *
-   * @param home where the tree is at home, as links name it
+   * @param home the file set's live path, against which symbolic link targets are checked
    */
   TreeReader(Path root, Path home, Excludes excludes, Pace pace) {
     this.root = root;
@@ -116,7 +116,7 @@ final class TreeReader {
       if (excludes.has(path)) {
         boolean unused = named && found.left.add(path);
         if (excludes.isVimProbe(path) && hasContent(file)) {
-          // Publishing it is no option, because members of release 1.0.0 ignore this name.
+          // The file cannot be published, because members of release 1.0.0 ignore this name.
           found.addMisnamed(path, Cause.RESERVED);
         }
       } else if (!named) {
@@ -139,7 +139,10 @@ final class TreeReader {
     }
   }
 
-  /** Adds a file that is as it was, and whose owners have the names that they had. */
+  /**
+   * Adds a file's cached entry to the scan result if its attributes and owner names are unchanged.
+   * Returns whether the entry was added.
+   */
   private boolean isAsKnown(Path file, String path, Found found) throws IOException {
     Known before = known.get(path);
     try {
@@ -221,7 +224,16 @@ final class TreeReader {
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"
                   + " file set's configuration"));
     }
-    TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null); // while it is there
+    TreeEntry entry =
+        entry(
+            Type.DIRECTORY,
+            file,
+            path,
+            stat,
+            null,
+            null); // Read the directory's attributes first, because it may be deleted while its
+                   // contents are
+    // scanned.
     boolean hasAcl = Acls.has(file);
     int before = found.entries.size();
     try (SecureDirectoryStream<Path> inner =
@@ -236,12 +248,15 @@ final class TreeReader {
     }
   }
 
-  /** Withholds the file if its contents may be incomplete, or if it has an ACL. */
+  /** Hashes a file. Marks it as unpublishable if it is being written or has an ACL. */
   private void readFile(
       SecureDirectoryStream<Path> in, Path file, String path, Stat stat, Found found)
       throws IOException, RefusedException {
     if (stat.size() > TreeRules.MOST_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
-      found.strange.add(path); // A growing log must not start to block the set at this size.
+      found.strange.add(
+          path); // An open file that outgrows the size limit, such as a log, must not block the
+                 // rest of the
+      // file set.
       found.withheld.put(path, Cause.OPEN);
       return;
     }
@@ -284,7 +299,7 @@ final class TreeReader {
         target);
   }
 
-  /** Asks the user database once a reading for each. */
+  /** Returns the name of a user or group ID. Each ID is looked up only once per scan. */
   private String name(Map<Integer, String> names, String what, int id, Path file)
       throws IOException {
     String name = names.get(id);
@@ -297,9 +312,9 @@ final class TreeReader {
   }
 
   /**
-   * Looks whether this process can give things their names.
+   * Checks that the JVM's locale can encode all paths and link targets of a manifest.
    *
-   * @throws RefusedException if not
+   * @throws RefusedException if a name cannot be encoded
    */
   static void checkNames(Manifest manifest) throws RefusedException {
     for (TreeEntry entry : manifest.entries()) {

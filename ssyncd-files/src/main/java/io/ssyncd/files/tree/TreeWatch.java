@@ -34,9 +34,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Says when to scan a tree. The kernel's events are a hint: some are lost, so a scan is due from
- * time to time whatever they say. Used by one thread, but for {@link #isComplete} and {@link
- * #overflows}.
+ * Decides when a file set's directory must be scanned. inotify events can be lost, so scans are
+ * also due periodically. Used by one thread, except for {@link #isComplete} and {@link #overflows}.
  */
 final class TreeWatch implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(TreeWatch.class);
@@ -61,20 +60,26 @@ final class TreeWatch implements Closeable {
   private final Backoff patience;
   private final Settling settling;
 
-  /** Whether a restless path has changed since the last scan. That makes no scan due. */
+  /**
+   * Whether a continuously changing path has changed since the last scan. Such a change does not
+   * trigger a scan.
+   */
   private boolean restlessChanged;
 
-  /** Whether the last scan found an open file that the other edits still wait for. */
+  /**
+   * Whether the last scan found a file that is open for writing and still delays the publication of
+   * other edits.
+   */
   private boolean awaitsOpenFile;
 
   private boolean scanBeganQuiet;
   private final AtomicLong overflows = new AtomicLong();
 
   /**
-   * Of a directory that may not be there yet.
+   * Creates a watcher for a directory that need not exist yet.
    *
-   * @param settle for how long nothing has to change
-   * @param nanos as {@link System#nanoTime} has them
+   * @param settle the quiet period that must follow a change
+   * @param nanos a clock like {@link System#nanoTime}
    */
   TreeWatch(Path root, Excludes excludes, Duration settle, LongSupplier nanos) {
     this.root = root;
@@ -86,7 +91,8 @@ final class TreeWatch implements Closeable {
     this.service = open(root);
     this.place = place();
     this.scannedNanos = nanos.getAsLong();
-    this.changedNanos = scannedNanos - settle.toNanos(); // the first scan is due at once
+    this.changedNanos =
+        scannedNanos - settle.toNanos(); // This makes the first scan due immediately.
   }
 
   private static @Nullable WatchService open(Path root) {
@@ -101,19 +107,28 @@ final class TreeWatch implements Closeable {
     }
   }
 
-  /** Whether something has changed and nothing more since, or it is time anyway. */
+  /**
+   * Returns whether a scan is due, because the quiet period after a change has passed or a periodic
+   * scan is needed.
+   */
   boolean isDue() {
     note();
     return dueInNanos(nanos.getAsLong()) <= 0;
   }
 
-  /** Whether anything has changed since the last scan, or may have without a word. */
+  /**
+   * Returns whether a file has changed since the last scan, or may have changed in an unwatched
+   * directory.
+   */
   boolean hasNews() {
     note();
     return changed || restlessChanged || !complete;
   }
 
-  /** Whether edits may be published: the tree has settled, or the time to wait for it is over. */
+  /**
+   * Returns whether edits may be published, because the quiet period has passed or the wait for it
+   * has timed out.
+   */
   boolean isSettled() {
     note();
     return settling.isForced() || (!awaitsOpenFile && isQuiet());
@@ -133,7 +148,7 @@ final class TreeWatch implements Closeable {
     return settling;
   }
 
-  /** Processes the events that have arrived. */
+  /** Processes the pending inotify events. */
   void note() {
     noteDuringScan();
     if (!changed && isQuiet()) {
@@ -141,7 +156,10 @@ final class TreeWatch implements Closeable {
     }
   }
 
-  /** The same, but it ends no hold, because the scan may still find an open file. */
+  /**
+   * Processes the pending inotify events without ending the wait for a quiet directory, because the
+   * running scan may still find an open file.
+   */
   void noteDuringScan() {
     if (hear()) {
       again();
@@ -155,13 +173,15 @@ final class TreeWatch implements Closeable {
     return changed ? Math.min(anyway, patience.current().toNanos() - (now - changedNanos)) : anyway;
   }
 
-  /** In how many milliseconds that may be, if nothing is told before. */
+  /**
+   * Returns the milliseconds until the next scan is due, assuming that no further event arrives.
+   */
   long dueInMs() {
     return Math.max(
         0, Duration.ofNanos(dueInNanos(nanos.getAsLong())).plusNanos(999_999).toMillis());
   }
 
-  /** Has something run when there is something to hear, by a thread that else sleeps. */
+  /** Starts a background thread that runs the callback whenever inotify events are pending. */
   void onChange(Runnable news) {
     WatchService from = service;
     if (from != null) {
@@ -174,23 +194,27 @@ final class TreeWatch implements Closeable {
       while (true) {
         told.add(from.take());
         news.run();
-        Thread.sleep(PAUSE.toMillis()); // somebody may be writing all the time
+        Thread.sleep(
+            PAUSE.toMillis()); // Limit the callback rate, because a program may write continuously.
       }
     } catch (ClosedWatchServiceException | InterruptedException e) {
       log.debug("Stopped watching {} for changes.", root, e);
     }
   }
 
-  /** Which directory it is: nobody tells when another one takes its name. */
+  /**
+   * Returns the directory's device and inode, or null if it is missing. No event reports that
+   * another directory has replaced it.
+   */
   private @Nullable Object place() {
     try {
       return Files.readAttributes(root, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {
-      return null; // there is none, which a scan says
+      return null; // The next scan reports the missing directory.
     }
   }
 
-  /** Takes what was told, and says whether that was anything. */
+  /** Consumes the pending inotify events, and returns whether any of them requires a scan. */
   private boolean hear() {
     Object now = place();
     boolean any = !Objects.equals(now, place);
@@ -205,7 +229,7 @@ final class TreeWatch implements Closeable {
           any |= delaysOthers(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
-      if (!key.reset()) { // the directory is gone
+      if (!key.reset()) { // The watched directory was deleted.
         any |= keys.remove(key);
       }
     }
@@ -217,7 +241,10 @@ final class TreeWatch implements Closeable {
     return first != null || service == null ? first : service.poll();
   }
 
-  /** Records a change. Excluded and restless files do not keep the tree from settling. */
+  /**
+   * Records a change, and returns whether it restarts the quiet period. Changes to excluded or
+   * continuously changing files do not.
+   */
   private boolean delaysOthers(Path file) {
     String path = root.relativize(file).toString();
     if (file.endsWith(TreeRules.OWN) || excludes.has(path)) {
@@ -228,20 +255,20 @@ final class TreeWatch implements Closeable {
     return delays;
   }
 
-  /** A scan begins: what changes from here on is for the next one. */
+  /** Called when a scan starts. Later changes count towards the next scan. */
   void scanBegins() {
     note();
     scanBeganQuiet = isQuiet();
     settling.scanBegins(scanBeganQuiet);
-    // A scan that withholds changing files must be repeated once they have settled.
+    // A scan that skips changing files must be repeated once they stop changing.
     changed = settling.isChurning() && !scanBeganQuiet;
     restlessChanged = false;
     scannedNanos = nanos.getAsLong();
   }
 
   /**
-   * Watches all directories that a scan found, and no others. Where one was not watched before,
-   * something may have changed that nobody told.
+   * Watches exactly the given directories. Adding a watch schedules another scan, because earlier
+   * changes in that directory produced no events.
    */
   void cover(Collection<String> directories) {
     if (service == null) {
@@ -274,10 +301,10 @@ final class TreeWatch implements Closeable {
 
   private void watch(WatchService by, Path directory, Set<WatchKey> to) throws IOException {
     try {
-      // Gives the key that there is, if the directory is watched already.
+      // Registering an already watched directory returns its existing key.
       to.add(directory.register(by, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
-      again(); // it is gone, which is news
+      again(); // The directory was deleted after the scan, which counts as a change.
     }
   }
 
@@ -288,9 +315,9 @@ final class TreeWatch implements Closeable {
   }
 
   /**
-   * A scan has ended.
+   * Called when a scan ends.
    *
-   * @param whole false if the scan failed; it is then repeated at growing intervals
+   * @param whole false if the scan failed; it is then retried with exponential backoff
    */
   void scanEnds(boolean whole) {
     awaitsOpenFile = false;
@@ -304,7 +331,10 @@ final class TreeWatch implements Closeable {
     }
   }
 
-  /** Ends a scan that must be repeated, because no event reports that a file was closed. */
+  /**
+   * Called when a scan ends with a file still open for writing. Schedules another scan, because no
+   * event reports that a file was closed.
+   */
   void scanEndsWithOpenFile() {
     awaitsOpenFile = true;
     backOff();

@@ -1,4 +1,7 @@
-/** A file set on this host: its contents, the live tree, and how a version takes its place. */
+/**
+ * Manages a file set on the local disk: stores file contents, scans and watches the live directory,
+ * and switches it to a new version without losing local edits. Start with {@link DiskTree}.
+ */
 @NullMarked
 package io.ssyncd.files.tree;
 

@@ -3,11 +3,11 @@ package io.ssyncd.pound.standin;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 
-/** Addresses as Pound writes them into a session's content. */
+/** Formats backend addresses as Pound does in the content field of a session frame. */
 final class Addresses {
   /**
-   * What Pound sends for a backend that is a Unix socket: the first byte of its {@code sockaddr},
-   * which is the family's number, up to a zero byte.
+   * The address that Pound sends for a Unix socket backend. Pound reads the {@code sockaddr} as a C
+   * string, which yields only the address family byte.
    */
   static final String UNIX_SOCKET = "\u0001";
 
@@ -16,14 +16,14 @@ final class Addresses {
   private Addresses() {}
 
   /**
-   * What Pound sends for an {@code Address}: the IP as {@code inet_ntop} writes it. A name is
-   * resolved; what does not resolve is a Unix socket to Pound.
+   * Returns the text that Pound sends for an {@code Address} directive: the resolved IP address in
+   * {@code inet_ntop} format. Pound treats an unresolvable name as a Unix socket.
    */
   static String content(String address) {
     try {
       return text(InetAddress.getByName(address).getAddress());
     } catch (UnknownHostException e) {
-      // The real parser takes this for a path; so does the stand-in.
+      // Like Pound, treat an unresolvable name as a Unix socket path.
       return UNIX_SOCKET;
     }
   }
@@ -36,7 +36,9 @@ final class Addresses {
     return (a[0] & 0xff) + "." + (a[1] & 0xff) + "." + (a[2] & 0xff) + "." + (a[3] & 0xff);
   }
 
-  /** The longest run of two or more zero groups becomes {@code ::}, the first of equal ones. */
+  /**
+   * Formats an IPv6 address. The first longest run of two or more zero groups becomes {@code ::}.
+   */
   private static String v6(byte[] address) {
     int[] groups = new int[GROUPS];
     for (int i = 0; i < GROUPS; i++) {

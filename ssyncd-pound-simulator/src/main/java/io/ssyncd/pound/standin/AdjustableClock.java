@@ -2,7 +2,10 @@ package io.ssyncd.pound.standin;
 
 import java.util.function.LongSupplier;
 
-/** Unix seconds that a test can stop, set and move. Starts as the real time. Thread-safe. */
+/**
+ * A clock in Unix seconds that a test can freeze and shift. It initially follows the system time.
+ * Thread-safe.
+ */
 public final class AdjustableClock implements LongSupplier {
   private long offset;
   private long fixed = Long.MIN_VALUE;
@@ -12,12 +15,12 @@ public final class AdjustableClock implements LongSupplier {
     return fixed != Long.MIN_VALUE ? fixed : System.currentTimeMillis() / 1000 + offset;
   }
 
-  /** Stands still at a time. */
+  /** Freezes the clock at the given time. */
   public synchronized void set(long unixSeconds) {
     fixed = unixSeconds;
   }
 
-  /** Moves forward, or back; a clock that stands still goes on standing. */
+  /** Shifts the clock forward, or backward if negative. A frozen clock stays frozen. */
   public synchronized void advance(long seconds) {
     if (fixed != Long.MIN_VALUE) {
       fixed += seconds;
@@ -26,7 +29,7 @@ public final class AdjustableClock implements LongSupplier {
     }
   }
 
-  /** Real time again. */
+  /** Makes the clock follow the system time again. */
   public synchronized void reset() {
     fixed = Long.MIN_VALUE;
     offset = 0;

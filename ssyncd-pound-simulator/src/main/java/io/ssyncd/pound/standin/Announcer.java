@@ -1,16 +1,20 @@
 package io.ssyncd.pound.standin;
 
-/** Where a service tells what becomes of its sessions; see {@link SyncStream}. */
+/**
+ * Sends the session events (add, update, delete) of a simulated Pound service. Implemented by
+ * {@link SyncStream}.
+ */
 interface Announcer {
   int ADD = 2;
   int DELETE = 3;
   int UPDATE = 4;
 
   /**
-   * Sends one frame to the client that listens, if any; blocks while that client does not read.
+   * Sends one event frame to the subscribed client, if there is one. Blocks while the client is not
+   * reading.
    *
    * @param action {@link #ADD}, {@link #DELETE} or {@link #UPDATE}
-   * @param lastAccess Unix seconds; the low 32 bits are sent
+   * @param lastAccess Unix seconds; only the low 32 bits are sent
    */
   void announce(
       int action,

@@ -9,37 +9,40 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The commands of a stand-in that runs as a process: one a line, each answered by one line that
- * starts with {@code ok} or {@code err} ({@code dump} writes the sessions before it). SERVICE is
- * {@code L/S}, or {@code S} for listener 0, {@code -1/S} for a global one; KEY is text without
- * blanks or {@code hex:...}.
+ * Executes the text commands that control a simulator process. Each command is one line, and its
+ * response ends with a line that starts with {@code ok} or {@code err}. SERVICE is {@code L/S}
+ * (listener and service), {@code S} for listener 0, or {@code -1/S} for a global service. B is a
+ * backend. KEY is text without spaces, or {@code hex:...}.
  *
- * <pre>
- * add SERVICE KEY BACKEND     poundctl -N; announced even if the key is there
- * request SERVICE KEY         a client's request: refreshes or makes it  -> ok BACKEND
- * emergency SERVICE KEY       an answer of the Emergency backend that carries the key
- * touch SERVICE KEY           a request that must find its session
- * delete SERVICE KEY          poundctl -n
- * flush L S B                 poundctl -f                                -> ok DELETED
- * killbackend L S B           a failed connect: dead, sessions deleted   -> ok DELETED
- * revive L S B                it answers again
- * disable L S B, enable L S B poundctl -b, -B
- * traffic N [PREFIX]          requests with N keys over all services
- * rate R SECONDS [PREFIX [DISTINCT]]  R requests a second, in the background
- * wait                        for the last rate to end                   -> ok REQUESTS
- * expire                      the sweep, now                             -> ok DELETED
- * dump                        the sessions, L S B KEYHEX CONTENT LASTACCESS, then ok COUNT
- * count                       ok COUNT; never blocks
- * digest                      ok DIGEST, over all sessions with last access, whatever their order
- * stats                       ok name=value ...; never blocks
- * clock N, clock +N, clock real  stop the clock at N, move it, let it run
- * stall, resume               stop and resume receiving
- * stall-after N               stop receiving once N more sessions were written
- * restart-worker              as after a crash, but the pid stays: for another one restart the process
- * quit                        ends the process with 0, as the end of the input does
- * </pre>
+ * <ul>
+ *   <li>{@code add SERVICE KEY BACKEND}: like poundctl -N; sends an event even if the key exists.
+ *   <li>{@code request SERVICE KEY}: refreshes or creates a session; returns the backend.
+ *   <li>{@code emergency SERVICE KEY}: simulates an Emergency backend response that carries the
+ *       key.
+ *   <li>{@code touch SERVICE KEY}: refreshes a session that must exist.
+ *   <li>{@code delete SERVICE KEY}: like poundctl -n.
+ *   <li>{@code flush L S B}: like poundctl -f; returns the number of deleted sessions.
+ *   <li>{@code killbackend L S B}: marks a backend dead; returns the number of deleted sessions.
+ *   <li>{@code revive L S B}: marks a backend alive.
+ *   <li>{@code disable L S B}, {@code enable L S B}: like poundctl -b and -B.
+ *   <li>{@code traffic N [PREFIX]}: makes requests with N keys across all services.
+ *   <li>{@code rate R SECONDS [PREFIX [DISTINCT]]}: makes R requests per second in the background.
+ *   <li>{@code wait}: waits for the last {@code rate} to finish; returns its request count.
+ *   <li>{@code expire}: deletes expired sessions now; returns their number.
+ *   <li>{@code dump}: prints {@code L S B KEYHEX CONTENT LASTACCESS} for each session; returns
+ *       their number.
+ *   <li>{@code count}: returns the number of sessions; never blocks.
+ *   <li>{@code digest}: returns an order-independent digest of all sessions and their last access
+ *       times.
+ *   <li>{@code stats}: returns {@code name=value} counters; never blocks.
+ *   <li>{@code clock N}, {@code clock +N}, {@code clock real}: freezes, shifts or resets the clock.
+ *   <li>{@code stall}, {@code resume}: stops or resumes reading from the socket.
+ *   <li>{@code stall-after N}: stops reading after N more session writes.
+ *   <li>{@code restart-worker}: restarts as after a crash, but keeps the pid.
+ *   <li>{@code quit}: exits with status 0, as the end of input does.
+ * </ul>
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 public final class ControlProtocol {
   private final PoundStandIn pound;
@@ -47,9 +50,9 @@ public final class ControlProtocol {
   private CompletableFuture<Long> rate = CompletableFuture.completedFuture(0L);
 
   /**
-   * For a stand-in.
+   * Creates a command interpreter for a simulator.
    *
-   * @param clock the one the stand-in was started with
+   * @param clock the clock with which the simulator was started
    */
   public ControlProtocol(PoundStandIn pound, AdjustableClock clock) {
     this.pound = pound;
@@ -57,9 +60,9 @@ public final class ControlProtocol {
   }
 
   /**
-   * Does one command.
+   * Executes one command line.
    *
-   * @param out gets the lines of the answer; the last starts with {@code ok} or {@code err}
+   * @param out receives the response lines; the last starts with {@code ok} or {@code err}
    */
   public void execute(String line, Consumer<String> out) {
     String answer;
@@ -192,7 +195,7 @@ public final class ControlProtocol {
         + s.ignored();
   }
 
-  /** The words of a line, taken one after the other. */
+  /** The tokens of a command line, consumed from left to right. */
   private static final class Words {
     private final List<String> words;
     private int next;
@@ -224,7 +227,10 @@ public final class ControlProtocol {
       return Integer.parseInt(text());
     }
 
-    /** Listener and service. */
+    /**
+     * Parses the next token as {@code L/S} or {@code S}, and returns the listener id and the
+     * service id.
+     */
     int[] service() {
       String[] ids = text().split("/", -1);
       return ids.length == 1

@@ -6,55 +6,57 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a Pound is configured to serve. The position of a listener, service or backend in its list
- * is the id that the session protocol uses, as in Pound 2.8a.15 ({@code set_objects_key_id}).
+ * The configuration of one Pound instance. As in Pound 2.8a.15 ({@code set_objects_key_id}), the
+ * list index of a listener, service or backend is its id in the session protocol.
  *
- * @param name the farm's name, part of the socket's name
- * @param listeners in the order of the file, HTTP and HTTPS together
- * @param globals services outside any listener: Pound never numbers them, so their events carry
- *     listener 0 and service 0, and no dump contains them
+ * @param name the farm's name, which is part of the socket's file name
+ * @param listeners the HTTP and HTTPS listeners, in file order
+ * @param globals services outside any listener; Pound does not number them, so their events carry
+ *     listener 0 and service 0, and dumps omit them
  */
 public record Farm(String name, List<Listener> listeners, List<Service> globals) {
   /**
-   * From this length on Pound 2.8a.15 writes behind its send buffer: 29 bytes around the farm name,
-   * key and content, 55 provided for.
+   * Farm name length at which Pound 2.8a.15 overflows its send buffer. Pound reserves 55 bytes for
+   * the farm name and the 29 fixed bytes of a frame.
    */
   public static final int FATAL_NAME_BYTES = 27;
 
-  /** Copies the lists. */
   public Farm {
     listeners = List.copyOf(listeners);
     globals = List.copyOf(globals);
   }
 
-  /** A farm without global services. */
+  /** Creates a farm without global services. */
   public Farm(String name, List<Listener> listeners) {
     this(name, listeners, List.of());
   }
 
   /**
-   * @param address IP literal or host name
-   * @param port 0 where it does not matter
-   * @param services in the order of the file
+   * A Pound listener and its services.
+   *
+   * @param address an IP literal or host name
+   * @param port the TCP port, or 0 if it does not matter
+   * @param services the services, in file order
    */
   public record Listener(String address, int port, List<Service> services) {
-    /** Copies the list. */
     public Listener {
       services = List.copyOf(services);
     }
   }
 
   /**
-   * @param name symbolic name, may be empty
+   * A Pound service and its backends.
+   *
+   * @param name the symbolic name; may be empty
    * @param type where the session key comes from
-   * @param id name of the cookie, parameter or header, empty for the other types
-   * @param ttlSeconds how long a session lives without a request; negative: the key's hash picks
-   *     the backend and requests create no session
-   * @param backends in the order of the file; a redirect takes a position too
-   * @param emergency who serves while no backend does, if anybody; it has no position, and sessions
-   *     that its answers make are announced as backend 0 with its address
-   * @param path what the paths of its requests start with; empty: its position says, as {@link
-   *     #pathAt} does
+   * @param id the name of the cookie, parameter or header; empty for other session types
+   * @param ttlSeconds how long an idle session lives; if negative, the key's hash selects the
+   *     backend and no sessions are created
+   * @param backends the backends in file order, including redirects
+   * @param emergency the backend used when all others are down, or null; it has no id, so its
+   *     sessions are reported as backend 0 with its own address
+   * @param path the URL path prefix; if empty, {@link #pathAt} derives it from the service's
+   *     position
    */
   public record Service(
       String name,
@@ -64,12 +66,11 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
       List<Backend> backends,
       @Nullable Backend emergency,
       String path) {
-    /** Copies the list. */
     public Service {
       backends = List.copyOf(backends);
     }
 
-    /** A service whose position says what paths it gets. */
+    /** Creates a service whose URL path prefix is derived from its position. */
     public Service(
         String name,
         SessionType type,
@@ -80,55 +81,63 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
       this(name, type, id, ttlSeconds, backends, emergency, "");
     }
 
-    /** A service without Emergency. */
+    /** Creates a service without an Emergency backend. */
     public Service(
         String name, SessionType type, String id, int ttlSeconds, List<Backend> backends) {
       this(name, type, id, ttlSeconds, backends, null);
     }
 
-    /** What the paths of its requests start with when it is at that position of a listener. */
+    /**
+     * Returns the URL path prefix of this service when it is at the given position in a listener.
+     */
     public String pathAt(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
-    /** The same for a global service. */
+    /**
+     * Returns the URL path prefix of this service when it is at the given position among the global
+     * services.
+     */
     public String globalPathAt(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }
 
   /**
-   * @param content what Pound sends as the session's content: the address as {@code inet_ntop}
-   *     writes it, without port
-   * @param port 0 for a redirect
-   * @param priority 1 to 9, the weight in the choice for a new session
-   * @param disabled {@code Disabled 1}: gets no new sessions
+   * A backend or redirect of a Pound service.
+   *
+   * @param content the address that Pound sends in session frames, in {@code inet_ntop} format
+   *     without a port
+   * @param port the TCP port, or 0 for a redirect
+   * @param priority the weight, 1 to 9, used to choose a backend for a new session
+   * @param disabled whether the backend gets no new sessions ({@code Disabled 1})
    */
   public record Backend(String content, int port, int priority, boolean disabled) {
-    /** What Pound has for a {@code Redirect}, which has no address. */
+    /** The placeholder that Pound uses as the address of a {@code Redirect}. */
     public static final String REDIRECT = "(UNKNOWN)";
 
-    /** Priority of a backend that states none. */
+    /** Priority of a backend that has no {@code Priority} directive. */
     public static final int DEFAULT_PRIORITY = 5;
 
-    /** An enabled backend of ordinary priority. */
+    /** Returns an enabled backend with the default priority. */
     public static Backend of(String content, int port) {
       return new Backend(content, port, DEFAULT_PRIORITY, false);
     }
 
-    /** Whether this position is a redirect. */
+    /** Returns whether this entry is a {@code Redirect} instead of a real backend. */
     public boolean redirect() {
       return content.equals(REDIRECT);
     }
   }
 
   /**
-   * A farm from one line: listeners separated by {@code /}, their services by {@code ,}, each
-   * {@code BACKENDSxTTL}. {@code 2x300,3x60/1x5} has two listeners; listener 0 has two services.
-   * All services take the key from the header {@code X-Session}; backends are 10.L.S.B:80 (each
-   * number one up), so that every backend has an address of its own.
+   * Builds a farm from a one-line specification. Listeners are separated by {@code /} and their
+   * services by {@code ,}; each service is {@code BACKENDSxTTL}. For example, {@code
+   * 2x300,3x60/1x5} has two listeners, the first with two services. All services take the session
+   * key from the header {@code X-Session}. Each backend gets the unique address 10.L.S.B:80, from
+   * its 1-based listener, service and backend numbers.
    *
-   * @throws PoundCfgException naming the part that is not understood
+   * @throws PoundCfgException if the specification is malformed
    */
   public static Farm ofSpec(String name, String spec) throws PoundCfgException {
     List<Listener> listeners = new ArrayList<>();

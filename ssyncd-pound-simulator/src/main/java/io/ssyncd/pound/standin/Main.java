@@ -14,27 +14,28 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A stand-in as a process of its own, whose pid is what clients see as Pound's:
+ * Runs the Pound simulator as a separate process, so that clients see its pid as Pound's. Options:
  *
- * <pre>
- * --dir DIR            where the socket goes
- * --config pound.cfg   what it serves, or
- * --farm NAME --spec BACKENDSxTTL,.../...   see {@link Farm#ofSpec}
- * --clock SECONDS      start with a clock that stands still at this Unix time
- * --sweep MILLIS       between two sweeps, 60000; 0: only on command
- * --seed N             of the choice of backends
- * --moves-buffer true  a session that is written takes as long as in Pound, 0.1 to 0.2 ms
- * </pre>
+ * <ul>
+ *   <li>{@code --dir DIR}: the directory for the socket.
+ *   <li>{@code --config pound.cfg}: the farm to serve.
+ *   <li>{@code --farm NAME --spec SPEC}: an alternative to a file; see {@link Farm#ofSpec}. With
+ *       {@code --config}, {@code --farm} overrides the file's {@code Name}.
+ *   <li>{@code --clock SECONDS}: freezes the clock at this Unix time.
+ *   <li>{@code --sweep MILLIS}: the interval between expiry runs, 60000 by default; 0 expires only
+ *       on command.
+ *   <li>{@code --seed N}: the random seed for choosing backends.
+ *   <li>{@code --moves-buffer true}: makes each session write take 0.1 to 0.2 ms, as in Pound.
+ * </ul>
  *
- * <p>{@code --farm} with {@code --config} replaces the file's {@code Name}. Writes {@code ready PID
- * SOCKET} and then answers the commands of {@link ControlProtocol} that come on standard input,
- * whose end ends the process. What kills Pound's worker halts the process at once with status 139,
- * after one line on standard error. Where Pound's monitor would start another worker within 10 to
- * 30 ms, whoever started this process starts it again. 64: wrong arguments; 78: configuration; 70:
- * no socket.
+ * <p>The process prints {@code ready PID SOCKET}, then executes {@link ControlProtocol} commands
+ * until standard input ends. Input that would crash Pound's worker halts it with status 139, after
+ * one line on standard error. Pound's monitor would start a new worker within 10 to 30 ms; here the
+ * caller must restart the process. Other exit codes are 64 (bad arguments), 78 (bad configuration)
+ * and 70 (cannot open the socket).
  */
 public final class Main {
-  /** As a shell shows a process that died of SIGSEGV. */
+  /** The exit status that a shell reports for a process killed by SIGSEGV. */
   public static final int DEATH_STATUS = 139;
 
   private static final int OUT_BYTES = 1 << 16;
@@ -45,7 +46,7 @@ public final class Main {
 
   private Main() {}
 
-  /** Runs until the input ends or something kills it. */
+  /** Runs until standard input ends or the simulated Pound crashes. */
   public static void main(String[] args) throws IOException {
     Map<String, String> options = options(args);
     AdjustableClock clock = new AdjustableClock();
@@ -140,7 +141,10 @@ public final class Main {
     }
   }
 
-  /** Does not return; the type lets callers say so. */
+  /**
+   * Prints the message and exits the JVM. The return type only lets callers write {@code throw
+   * exit(...)}.
+   */
   private static IllegalStateException exit(int status, String message) {
     System.err.println(message);
     System.exit(status);

@@ -1,15 +1,15 @@
 package io.ssyncd.pound.standin;
 
-/** A pound.cfg that Pound would refuse; the message names file and line. */
+/** Thrown for a pound.cfg that Pound would reject. The message names the file and line. */
 public final class PoundCfgException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** With what is wrong and where. */
+  /** Creates an exception whose message states the error and its location. */
   public PoundCfgException(String message) {
     super(message);
   }
 
-  /** With what is wrong and where, and what was thrown. */
+  /** Creates an exception with a cause. The message states the error and its location. */
   public PoundCfgException(String message, Throwable cause) {
     super(message, cause);
   }

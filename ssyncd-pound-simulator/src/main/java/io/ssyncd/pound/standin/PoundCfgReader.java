@@ -15,20 +15,20 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads from a pound.cfg what the session protocol shows: names, order, addresses, TTLs, what is
- * disabled. Everything else in a block is passed over. Written apart from the daemon's own reader,
- * so that the two check each other.
+ * Parses the parts of a pound.cfg that affect the session protocol: names, order, addresses, TTLs
+ * and disabled backends. Other directives are skipped. It is independent of the daemon's parser, so
+ * that tests can compare the two.
  *
- * <p>{@code Include} is followed (Pound up to 2.8a.13); 2.8a.15 refuses it.
+ * <p>{@code Include} is followed, as in Pound up to 2.8a.13; Pound 2.8a.15 rejects it.
  */
 public final class PoundCfgReader {
-  /** Files that may include one another, as in Pound ({@code MAX_FIN}). */
+  /** Maximum nesting depth of {@code Include} directives, as in Pound ({@code MAX_FIN}). */
   private static final int MAX_DEPTH = 99;
 
   private final Deque<Source> sources = new ArrayDeque<>();
   private String name = "";
 
-  /** A file and how far it was read. */
+  /** The lines of a configuration file and the current read position. */
   private static final class Source {
     final Path file;
     final List<String> lines;
@@ -44,7 +44,7 @@ public final class PoundCfgReader {
     }
   }
 
-  /** A directive and the rest of its line, without the quotes around it. */
+  /** A directive's keyword, its unquoted value, and its file and line for error messages. */
   private record Line(String word, String value, String where) {
     boolean is(String other) {
       return word.equalsIgnoreCase(other);
@@ -62,9 +62,9 @@ public final class PoundCfgReader {
   private PoundCfgReader() {}
 
   /**
-   * Reads a file.
+   * Parses a pound.cfg.
    *
-   * @throws PoundCfgException naming file and line
+   * @throws PoundCfgException if the file is unreadable or invalid
    */
   public static Farm read(Path file) throws PoundCfgException {
     PoundCfgReader reader = new PoundCfgReader();
@@ -183,7 +183,7 @@ public final class PoundCfgReader {
 
   private void skipBlock() throws PoundCfgException {
     while (!inBlock("OrURLs").is("End")) {
-      // Patterns are of no interest here.
+      // URL patterns do not affect the session protocol.
     }
   }
 
@@ -195,7 +195,7 @@ public final class PoundCfgReader {
     return line;
   }
 
-  /** The next directive; null at the end of the last file. */
+  /** Returns the next directive, following includes, or null at the end of the top-level file. */
   private @Nullable Line line() throws PoundCfgException {
     while (true) {
       Source source = sources.peek();
@@ -226,7 +226,10 @@ public final class PoundCfgReader {
     }
   }
 
-  /** Blanks and quotes around a Name are a part of it. */
+  /**
+   * Returns the value of a {@code Name} directive. As in Pound, quotes and trailing spaces are part
+   * of the name.
+   */
   private static String nameOf(String line) {
     return line.stripLeading().substring("Name".length()).stripLeading();
   }

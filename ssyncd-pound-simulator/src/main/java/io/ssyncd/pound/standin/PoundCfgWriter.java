@@ -6,8 +6,8 @@ import io.ssyncd.pound.standin.Farm.Service;
 import java.util.Locale;
 
 /**
- * Writes a farm as a pound.cfg that Pound 2.8a.15 takes, for tests and the demo. Service S of a
- * listener gets the requests whose path starts with {@code /sS/}, unless it has a path of its own.
+ * Renders a farm as a pound.cfg that Pound 2.8a.15 accepts, for tests and the demo. Unless it has
+ * an explicit path, service number N of a listener matches URLs that start with {@code /sN/}.
  */
 public final class PoundCfgWriter {
   private final StringBuilder out = new StringBuilder();
@@ -15,9 +15,9 @@ public final class PoundCfgWriter {
   private PoundCfgWriter() {}
 
   /**
-   * The text of the file.
+   * Returns the text of the farm's pound.cfg.
    *
-   * @param head lines that go before the listeners, such as {@code Daemon 0}
+   * @param head global directives to put before the listeners, such as {@code Daemon 0}
    */
   public static String write(Farm farm, String... head) {
     PoundCfgWriter writer = new PoundCfgWriter();

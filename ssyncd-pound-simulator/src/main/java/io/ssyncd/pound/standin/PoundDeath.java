@@ -1,6 +1,9 @@
 package io.ssyncd.pound.standin;
 
-/** Something that kills the worker of the real Pound; the message says what it was. */
+/**
+ * Thrown on input that would crash the real Pound's worker process. The message describes the
+ * input.
+ */
 final class PoundDeath extends Exception {
   private static final long serialVersionUID = 1L;
 

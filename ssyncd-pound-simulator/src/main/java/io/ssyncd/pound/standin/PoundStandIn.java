@@ -11,17 +11,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 
 /**
- * A stand-in for Pound 2.8a.15 started with {@code -s}: its session socket and its session tables,
- * without HTTP. Requests of clients are calls ({@link #request}). It says exactly what Pound says
- * and dies of whatever kills Pound: then everything is closed, {@link #death} completes with the
- * reason, and every other call throws {@link IllegalStateException}.
+ * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
+ * is no HTTP; call {@link #request} to simulate a client. The simulator sends the same bytes as
+ * Pound and crashes on the same inputs. After a crash all connections are closed, {@link #death}
+ * completes with the reason, and calls that use the session tables throw {@link
+ * IllegalStateException}.
  *
- * <p>Thread-safe. Calls that announce something block while the connected client does not read, as
- * Pound's traffic does; {@link #count} and {@link #stats} never block. Several instances may run in
- * one JVM; they then share its pid, which is what a client sees as the peer's: for a restart that
- * looks like Pound's (another pid) run {@link Main} as a process and start it again.
+ * <p>Thread-safe. As in Pound, calls that send a session event block while the connected client is
+ * not reading; {@link #count} and {@link #stats} never block. Instances in one JVM share its pid.
+ * To simulate a restart with a new pid, run {@link Main} as a process and restart that.
  *
- * <p>The socket's file is left behind by {@link #close} and by death, as by Pound.
+ * <p>Like Pound, the simulator leaves its socket file behind after {@link #close} or a crash.
  */
 public final class PoundStandIn implements Closeable {
   private final Farm farm;
@@ -31,47 +31,51 @@ public final class PoundStandIn implements Closeable {
   private volatile Worker worker;
 
   /**
-   * How the stand-in runs.
+   * Settings of the simulator.
    *
-   * @param sweep time between two removals of expired sessions; zero for none but {@link #expire}
-   * @param clock Unix seconds
-   * @param seed of the choice of backends
-   * @param movesBuffer whether a request takes as long as in Pound, which moves its whole buffer of
-   *     6.5 MB for each: 0.1 to 0.2 ms for a session that is written
+   * @param sweep the interval at which expired sessions are deleted; zero deletes them only on
+   *     {@link #expire}
+   * @param clock supplies Unix seconds
+   * @param seed the random seed for choosing backends
+   * @param movesBuffer whether to imitate Pound's cost of 0.1 to 0.2 ms per session write, which
+   *     comes from moving its 6.5 MB receive buffer
    */
   public record Options(Duration sweep, LongSupplier clock, long seed, boolean movesBuffer) {
-    /** Pound's own interval ({@code EXPIRE_TO}), real time, quicker than Pound. */
+    /**
+     * Uses Pound's expiry interval ({@code EXPIRE_TO}) and the system clock, and does not imitate
+     * Pound's slow writes.
+     */
     public static final Options DEFAULT =
         new Options(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);
 
-    /** Options of a stand-in that is quicker than Pound. */
+    /** Creates options that do not imitate Pound's slow session writes. */
     public Options(Duration sweep, LongSupplier clock, long seed) {
       this(sweep, clock, seed, false);
     }
 
-    /** These options with another sweep interval. */
+    /** Returns a copy with a different interval for deleting expired sessions. */
     public Options withSweep(Duration interval) {
       return new Options(interval, clock, seed, movesBuffer);
     }
 
-    /** These options with another clock. */
+    /** Returns a copy with a different clock. */
     public Options withClock(LongSupplier unixSeconds) {
       return new Options(sweep, unixSeconds, seed, movesBuffer);
     }
   }
 
   /**
-   * What the stand-in counted since its worker started.
+   * Counters and state of the simulator since its worker started.
    *
-   * @param connections since one closed, as Pound counts; 0: everybody is silenced
-   * @param listening whether SYNC_REQUEST turned announcements on
-   * @param deaf whether a failed send turned them off for good
-   * @param blocked whether a send waits for the client at this moment
+   * @param connections connections accepted since the last close; no events are sent while it is 0
+   * @param listening whether a SYNC_REQUEST has enabled session events
+   * @param deaf whether a failed send has disabled session events permanently
+   * @param blocked whether a send is currently waiting for the client
    * @param sent frames sent
-   * @param dumps SYNC_REQUESTs
+   * @param dumps SYNC_REQUEST frames handled
    * @param writes sessions written
-   * @param dropped WRITEs that Pound only logs: unknown listener or backend
-   * @param ignored requests of other actions
+   * @param dropped WRITE frames that Pound only logs, such as for an unknown listener or backend
+   * @param ignored frames with any other action
    */
   public record Stats(
       int connections,
@@ -93,12 +97,12 @@ public final class PoundStandIn implements Closeable {
   }
 
   /**
-   * Starts listening on {@code directory/ssync_NAME.socket} (mode 0700), replacing a file of that
-   * name.
+   * Starts listening on {@code directory/ssync_NAME.socket} (mode 0700), replacing any existing
+   * file.
    *
-   * @throws IOException if the socket cannot be had
-   * @throws IllegalArgumentException for a farm name of 27 bytes and more, which corrupts Pound's
-   *     memory
+   * @throws IOException if the socket cannot be bound
+   * @throws IllegalArgumentException if the farm name is empty, or has 27 bytes or more, which
+   *     corrupts Pound's memory
    */
   public static PoundStandIn start(Farm farm, Path directory, Options options) throws IOException {
     int length = farm.name().getBytes(StandardCharsets.UTF_8).length;
@@ -114,137 +118,151 @@ public final class PoundStandIn implements Closeable {
         farm, socket, options, new SplittableRandom(options.seed()), death::complete);
   }
 
-  /** Completes with the reason when something kills it; never if it is closed before. */
+  /**
+   * Returns a future that completes with the reason when the simulator crashes. It never completes
+   * after a normal close.
+   */
   public CompletableFuture<String> death() {
     return death.copy();
   }
 
-  /** Whether nothing killed it so far. */
+  /** Returns true unless the simulator has crashed. */
   public boolean alive() {
     return !death.isDone();
   }
 
-  /** Where clients connect. */
+  /** Returns the path of the session socket. */
   public Path socket() {
     return socket;
   }
 
-  /** What it was started with. */
+  /** Returns the farm configuration with which the simulator was started. */
   public Farm farm() {
     return farm;
   }
 
   /**
-   * A request of a client: refreshes the session of the key or makes one.
+   * Simulates a client request, which refreshes or creates the key's session.
    *
-   * @return the position of the backend that gets it, -1 if there is none
+   * @return the index of the chosen backend, or -1 if none is available
    */
   public int request(int listener, int service, byte[] key) {
     return service(listener, service).request(key);
   }
 
-  /** A request that must find its session; false if there is none. */
+  /** Refreshes an existing session. Returns false if the key has no session. */
   public boolean touch(int listener, int service, byte[] key) {
     return service(listener, service).touch(key);
   }
 
-  /** An answer of the service's Emergency backend that carries a session key. */
+  /** Simulates a response from the service's Emergency backend that carries a session key. */
   public void emergencyAnswer(int listener, int service, byte[] key) {
     service(listener, service).emergencyAnswer(key);
   }
 
-  /** {@code poundctl -N}: adds a session, even if the key is there; the key is cut to 127 bytes. */
+  /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
   public void add(int listener, int service, byte[] key, int backend) {
     byte[] cut = ServiceTable.requestKey(key);
     serviceOf(listener, service, backend).add(cut, backend, 0);
   }
 
-  /** {@code poundctl -n}: deletes a session; false if there is none. */
+  /** Deletes a session, like {@code poundctl -n}. Returns false if the key has no session. */
   public boolean delete(int listener, int service, byte[] key) {
     return service(listener, service).delete(key);
   }
 
-  /** {@code poundctl -f}: deletes the sessions of a backend; returns how many. */
+  /** Deletes a backend's sessions, like {@code poundctl -f}, and returns their number. */
   public int flush(int listener, int service, int backend) {
     return serviceOf(listener, service, backend).flush(backend);
   }
 
-  /** A failed connect or check: the backend is dead, its sessions are deleted; returns how many. */
+  /**
+   * Simulates a failed connect or health check: marks the backend dead, deletes its sessions and
+   * returns their number.
+   */
   public int killBackend(int listener, int service, int backend) {
     return serviceOf(listener, service, backend).kill(backend);
   }
 
-  /** A dead backend answers again. */
+  /** Marks a dead backend as alive again. */
   public void reviveBackend(int listener, int service, int backend) {
     serviceOf(listener, service, backend).revive(backend);
   }
 
-  /** {@code poundctl -b} and {@code -B}: no new sessions for it; says nothing, keeps sessions. */
+  /**
+   * Disables or enables a backend for new sessions, like {@code poundctl -b} and {@code -B}.
+   * Existing sessions stay and no event is sent.
+   */
   public void disable(int listener, int service, int backend, boolean disabled) {
     serviceOf(listener, service, backend).disable(backend, disabled);
   }
 
-  /** The sweep: deletes what has outlived its TTL; returns how many. */
+  /** Deletes the sessions whose TTL has expired, and returns their number. */
   public int expire() {
     return live().expire();
   }
 
   /**
-   * Requests with {@code count} keys, {@code prefix} and a number, spread evenly over the services
-   * that keep sessions.
+   * Makes {@code count} requests, spread evenly over the services with sticky sessions. Each key is
+   * {@code prefix} followed by a number.
    */
   public void traffic(int count, String prefix) {
     new Traffic(live().tables(), prefix, Integer.MAX_VALUE).run(count);
   }
 
   /**
-   * Requests at a steady rate, by a thread of its own. The future completes with the number made;
-   * it may be cancelled.
+   * Makes requests at a steady rate on a background thread. The returned future completes with the
+   * request count and may be cancelled.
    *
-   * @param perSecond requests a second, 1 to 1,000,000
-   * @param duration how long
-   * @param distinct how many different keys; more requests than that repeat them
+   * @param perSecond requests per second, 1 to 1,000,000
+   * @param duration how long the traffic lasts
+   * @param distinct the number of different keys; further requests reuse them
    */
   public CompletableFuture<Long> rate(
       int perSecond, Duration duration, String prefix, int distinct) {
     return new Traffic(live().tables(), prefix, distinct).start(perSecond, duration);
   }
 
-  /** The sessions in the order of a dump. */
+  /** Returns the sessions in the order in which Pound would dump them. */
   public List<Session> sessions() {
     return live().tables().sessions();
   }
 
-  /** How many sessions there are. Does not block. */
+  /** Returns the number of sessions without blocking. */
   public int count() {
     return live().tables().count();
   }
 
-  /** A digest of ids, keys, addresses and last accesses of all sessions; independent of order. */
+  /**
+   * Returns an order-independent digest of the ids, keys, addresses and last access times of all
+   * sessions.
+   */
   public String digest() {
     return Tables.digest(sessions());
   }
 
-  /** What was counted. Does not block. */
+  /** Returns the simulator's counters without blocking. */
   public Stats stats() {
     return live().stats();
   }
 
-  /** Stops or resumes receiving, as when Pound is busy elsewhere. */
+  /** Stops or resumes reading from the socket, to simulate a busy Pound. */
   public void stall(boolean stalled) {
     live().stall(stalled);
   }
 
   /**
-   * Stops receiving by itself once so many more sessions were written: in the middle of a write.
+   * Stops reading from the socket after the given number of further session writes, to interrupt a
+   * bulk write.
    */
   public void stallAfterWrites(long more) {
     live().stallAfterWrites(more);
   }
 
   /**
-   * What follows the death of Pound's worker: every connection closed, empty tables, a new socket,
-   * backends as configured. The pid does not change. For one that is dead start another stand-in.
+   * Simulates a restart of Pound's worker: closes all connections, empties the tables, resets the
+   * backends and opens a new socket. The pid does not change. A simulator that has crashed cannot
+   * be restarted; create a new one.
    */
   public synchronized void restartWorker() throws IOException {
     live().close();

@@ -5,26 +5,25 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes requests out of the bytes received, with the faults of Pound 2.8a.15 ({@code deserialize}
- * and the loop around it):
+ * Parses requests from received bytes, reproducing the bugs of Pound 2.8a.15 ({@code deserialize}
+ * and its calling loop):
  *
  * <ul>
- *   <li>It waits for more only while fewer bytes are there than {@code len} says. {@code len} is
- *       put together from two <em>signed</em> bytes: with a low or high byte of 0x80 and above it
- *       is negative and nothing is waited for.
- *   <li>It then reads as many bytes as the fields ask for, received or not (what is missing reads
- *       as zeros), and subtracts them from the fill level, which becomes negative: memory before
- *       and behind the buffer is overwritten. Depending on how far, the real one crashes at once or
- *       goes on out of step; here it is death in every case.
- *   <li>Strings get no NUL. {@code calloc} leaves a zero behind them except where the size fills
- *       the block (24, 40, ... 248): there the size field of the next block is read as part of the
- *       string.
+ *   <li>Pound waits for more data only while fewer than {@code len} bytes have arrived. It builds
+ *       {@code len} from two <em>signed</em> bytes, so a byte of 0x80 or above makes it negative
+ *       and Pound does not wait.
+ *   <li>Pound then reads all fields even if they have not arrived (missing bytes read as zeros).
+ *       Its fill level becomes negative, and it overwrites memory around the buffer. Pound then
+ *       crashes or loses frame alignment; the simulator always crashes.
+ *   <li>Strings are not NUL-terminated. {@code calloc} leaves a zero after them unless the string
+ *       fills its heap block (24, 40, ... 248 bytes). In that case the next block's size field
+ *       becomes part of the string.
  * </ul>
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 final class ReceiveBuffer {
-  /** As large as Pound's; its {@code len} cannot ask for more than 32,767 bytes. */
+  /** Size of Pound's receive buffer. A frame's length field cannot exceed 32,767 bytes. */
   static final int CAPACITY = 65_555 * 100;
 
   private static final int FIRST_BYTES = 1 << 16;
@@ -35,18 +34,20 @@ final class ReceiveBuffer {
   private int start;
   private int end;
 
-  /** What Pound moves and we need not; empty where that takes no time. */
+  /**
+   * A dummy buffer that is moved for each request to imitate Pound's CPU cost. Empty if that
+   * imitation is off.
+   */
   private final byte[] moved;
 
   /**
-   * @param moves whether each request costs what it costs Pound, which moves all of its buffer
-   *     behind the request to the front, filled or not
+   * @param moves whether to imitate the CPU cost of Pound, which moves its entire receive buffer
+   *     after each request
    */
   ReceiveBuffer(boolean moves) {
     moved = new byte[moves ? CAPACITY : 0];
   }
 
-  /** Adds what was received. */
   void append(ByteBuffer received) throws PoundDeath {
     int count = received.remaining();
     if (end - start + count > CAPACITY) {
@@ -68,13 +69,13 @@ final class ReceiveBuffer {
     return new byte[Math.max(2 * bytes.length, needed)];
   }
 
-  /** Forgets what was received, as Pound does when any connection closes. */
+  /** Discards all buffered bytes, as Pound does when any connection closes. */
   void clear() {
     start = 0;
     end = 0;
   }
 
-  /** The next request; null when more has to be received first. */
+  /** Returns the next request, or null if more bytes must arrive first. */
   @Nullable Request next() throws PoundDeath {
     int available = end - start;
     if (available == 0 || available < len()) {
@@ -106,7 +107,7 @@ final class ReceiveBuffer {
     return new Request(Request.SYNC_REQUEST, 0, 0, 0, null, false, 0);
   }
 
-  /** As Pound computes it, from signed bytes. */
+  /** Returns the frame's length field, computed from signed bytes as Pound does. */
   private int len() {
     return signed(start + LEN_AT) | (signed(start + LEN_AT + 1) << 8);
   }
@@ -115,7 +116,7 @@ final class ReceiveBuffer {
     return at < end ? bytes[at] : 0;
   }
 
-  /** Reads fields; what was not received reads as zeros. */
+  /** Reads the fields of a frame. Bytes that have not arrived read as zeros. */
   private final class Reader {
     int at;
 
@@ -173,14 +174,15 @@ final class ReceiveBuffer {
     return ended || !fillsItsBlock(field.length) ? text : withNextBlockSize(text, contentSize);
   }
 
-  /** glibc gives out blocks of 24 + 16n usable bytes. */
+  /** glibc's malloc allocates blocks of 24 + 16n usable bytes. */
   private static boolean fillsItsBlock(int size) {
     return size >= 24 && size % 16 == 8;
   }
 
   /**
-   * The content's block lies behind the key's: the key goes on with the block's size, whose low
-   * bits are flags (in use, not of the main arena), up to its first zero byte.
+   * Appends the bytes that Pound reads past an unterminated key. They are the size field of the
+   * next heap block, which holds the session content, including its flag bits (in use, non-main
+   * arena), up to the first zero byte.
    */
   private static byte[] withNextBlockSize(byte[] key, int contentSize) {
     int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;

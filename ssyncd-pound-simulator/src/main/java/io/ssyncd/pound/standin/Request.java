@@ -3,13 +3,13 @@ package io.ssyncd.pound.standin;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What Pound made of bytes it received. Nothing of it was checked: not the magic, not the type, not
- * the farm's name.
+ * A request frame as Pound parses it. Pound does not validate the magic number, the frame type or
+ * the farm name.
  *
- * @param action the byte as it came, 0 to 255
- * @param key C string: up to the first NUL, with what follows it in memory if there is none; null
- *     if the size was 0
- * @param hasContent whether content of a size above 0 came; Pound only logs it
+ * @param action the raw action byte, 0 to 255
+ * @param key the key read as a C string, including adjacent memory if it has no NUL; null if its
+ *     length was 0
+ * @param hasContent whether the content field was non-empty; Pound only logs the content
  * @param lastAccess Unix seconds
  */
 @SuppressWarnings("ArrayRecordComponent")

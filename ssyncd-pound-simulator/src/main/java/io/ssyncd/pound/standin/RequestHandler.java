@@ -3,8 +3,8 @@ package io.ssyncd.pound.standin;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Does what Pound does with a request ({@code process_action}). Called by the receiving thread
- * alone, which sends a dump itself and so receives nothing meanwhile.
+ * Handles request frames as Pound's {@code process_action} does. Called only on the receiving
+ * thread, so nothing is received while a dump is being sent.
  */
 final class RequestHandler {
   private final Tables tables;
@@ -28,9 +28,9 @@ final class RequestHandler {
   }
 
   /**
-   * Sends every session. Pound walks its tables without a lock: what changes meanwhile is announced
-   * in between, and a session that was just deleted may come again as an ADD. A copy of each table
-   * has the same effect.
+   * Sends every session to the client. Pound iterates over its tables without a lock, so live
+   * events interleave with the dump and a deleted session may reappear as an ADD. Iterating over a
+   * copy has the same effect.
    */
   private void dump() {
     dumps.increment();
@@ -87,27 +87,30 @@ final class RequestHandler {
     }
   }
 
-  /** Pound counts up to the id as a signed number: a negative one is position 0. */
+  /** Converts an id to a list index as Pound does, where a negative id selects index 0. */
   private static int position(int id) {
     return Math.max(0, id);
   }
 
-  /** SYNC_REQUESTs handled. */
+  /** Returns the number of SYNC_REQUEST frames handled. */
   long dumps() {
     return dumps.sum();
   }
 
-  /** Sessions written. */
+  /** Returns the number of sessions stored by WRITE frames. */
   long writes() {
     return writes.sum();
   }
 
-  /** WRITEs that Pound only logs: no such listener or backend, or a key that starts with NUL. */
+  /**
+   * Returns the number of WRITE frames dropped because the listener or backend is unknown or the
+   * key starts with NUL.
+   */
   long dropped() {
     return dropped.sum();
   }
 
-  /** Requests of other actions. */
+  /** Returns the number of frames that were neither SYNC_REQUEST nor WRITE. */
   long ignored() {
     return ignored.sum();
   }

@@ -10,14 +10,14 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions of one service and what Pound does with them. Everything is announced while the
- * service's lock is held, as in Pound: a client that does not read stops the service.
+ * The sticky sessions of one simulated Pound service. As in Pound, events are sent while the
+ * service's lock is held, so a client that stops reading blocks the service.
  */
 final class ServiceTable {
-  /** Pound cuts keys of requests and of poundctl to this ({@code KEY_SIZE}). */
+  /** Pound truncates keys from HTTP requests and poundctl to this length ({@code KEY_SIZE}). */
   static final int MAX_REQUEST_KEY_BYTES = 127;
 
-  /** In place of a position: the Emergency backend. */
+  /** Special backend index that denotes the Emergency backend. */
   private static final int EMERGENCY = -1;
 
   private final int listener;
@@ -55,7 +55,10 @@ final class ServiceTable {
     return config;
   }
 
-  /** How many sessions there are; does not wait for a service that stands still. */
+  /**
+   * Returns the number of sessions without taking the lock, so it works while the service is
+   * blocked.
+   */
   int size() {
     return size;
   }
@@ -65,9 +68,9 @@ final class ServiceTable {
   }
 
   /**
-   * Puts a session in whether or not the key is there, announced as ADD. An empty key is ignored.
+   * Adds or replaces a session and sends an ADD event. An empty key is ignored.
    *
-   * @param lastAccess Unix seconds, 0 for now
+   * @param lastAccess Unix seconds, or 0 for the current time
    * @return false if the key was empty
    */
   synchronized boolean add(byte[] key, int backend, long lastAccess) {
@@ -82,9 +85,9 @@ final class ServiceTable {
   }
 
   /**
-   * A request with this key: refreshes its session or makes one.
+   * Simulates a client request, which refreshes or creates the key's session.
    *
-   * @return the position of the backend that gets the request, -1 if there is none
+   * @return the index of the chosen backend, or -1 if none is available
    */
   synchronized int request(byte[] requestKey) {
     byte[] key = requestKey(requestKey);
@@ -101,8 +104,8 @@ final class ServiceTable {
   }
 
   /**
-   * An answer of the Emergency backend that carries a session key, as answers to COOKIE and HEADER
-   * services may: refreshes its session or makes one.
+   * Refreshes or creates a session for a key in a response from the Emergency backend. Responses of
+   * COOKIE and HEADER services can carry such a key.
    */
   synchronized void emergencyAnswer(byte[] answerKey) {
     if (config.emergency() == null) {
@@ -114,7 +117,7 @@ final class ServiceTable {
     }
   }
 
-  /** A request that finds its session; false if there is none. */
+  /** Refreshes an existing session. Returns false if the key has no session. */
   synchronized boolean touch(byte[] key) {
     return refresh(requestKey(key)) != null;
   }
@@ -161,12 +164,12 @@ final class ServiceTable {
     return true;
   }
 
-  /** Deletes the sessions of a backend; returns how many. */
+  /** Deletes a backend's sessions and returns their number. */
   synchronized int flush(int backend) {
     return deleteAll(entry -> entry.backend == backend);
   }
 
-  /** Marks a backend dead and deletes its sessions; returns how many. */
+  /** Marks a backend dead, deletes its sessions and returns their number. */
   synchronized int kill(int backend) {
     dead[backend] = true;
     return flush(backend);
@@ -176,12 +179,14 @@ final class ServiceTable {
     dead[backend] = false;
   }
 
-  /** Disabling says nothing and keeps the sessions. */
+  /**
+   * Disables or enables a backend for new sessions. Existing sessions stay and no event is sent.
+   */
   synchronized void disable(int backend, boolean value) {
     disabled[backend] = value;
   }
 
-  /** Deletes what was last used before now - TTL; returns how many. */
+  /** Deletes the sessions that have been idle for longer than the TTL, and returns their number. */
   synchronized int expire() {
     if (config.type() == SessionType.NONE) {
       return 0;
@@ -206,7 +211,7 @@ final class ServiceTable {
     announce(Announcer.DELETE, entry);
   }
 
-  /** The sessions in the order of Pound's hash, which is the order of a dump. */
+  /** Returns the sessions in the iteration order of Pound's hash table, which dumps also use. */
   synchronized List<Session> sessions() {
     List<Session> all = new ArrayList<>(sessions.size());
     sessions.forEach(
@@ -229,13 +234,13 @@ final class ServiceTable {
         : config.backends().get(entry.backend).content();
   }
 
-  /** A key as Pound takes it from a request: cut at a NUL and to 127 bytes. */
+  /** Truncates a key at the first NUL and to 127 bytes, as Pound does for HTTP requests. */
   static byte[] requestKey(byte[] key) {
     byte[] text = untilNul(key);
     return text.length <= MAX_REQUEST_KEY_BYTES ? text : Arrays.copyOf(text, MAX_REQUEST_KEY_BYTES);
   }
 
-  /** The bytes before the first NUL. */
+  /** Returns the bytes before the first NUL. */
   static byte[] untilNul(byte[] bytes) {
     for (int i = 0; i < bytes.length; i++) {
       if (bytes[i] == 0) {

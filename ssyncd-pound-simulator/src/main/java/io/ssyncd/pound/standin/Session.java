@@ -5,20 +5,23 @@ import java.util.Arrays;
 import java.util.HexFormat;
 
 /**
- * A session as the stand-in holds it at one moment.
+ * A snapshot of one sticky session in the simulator.
  *
- * @param listener position of the listener
- * @param service position of the service
- * @param backend position of the backend
- * @param key the key's bytes, 1 to 256, no NUL; not copied: do not change them
- * @param content the backend's address without port
- * @param lastAccess Unix seconds; 64 bits as written, of which the protocol announces the low 32
+ * @param listener the listener's index
+ * @param service the service's index
+ * @param backend the backend's index
+ * @param key 1 to 256 bytes without NUL; not copied, so callers must not modify it
+ * @param content the backend's address without the port
+ * @param lastAccess Unix seconds; stored as 64 bits, but events carry only the low 32
  */
 @SuppressWarnings("ArrayRecordComponent")
 public record Session(
     int listener, int service, int backend, byte[] key, String content, long lastAccess) {
 
-  /** The line of {@code dump}: {@code L S B KEYHEX CONTENT LASTACCESS}. */
+  /**
+   * Formats the session as a line of the {@code dump} command: {@code L S B KEYHEX CONTENT
+   * LASTACCESS}.
+   */
   public String line() {
     return listener
         + " "
@@ -33,7 +36,7 @@ public record Session(
         + lastAccess;
   }
 
-  /** Reads a line of {@code dump}. */
+  /** Parses one output line of the simulator's {@code dump} command. */
   public static Session parse(String line) {
     String[] f = line.split(" ", -1);
     if (f.length != 6) {
@@ -48,7 +51,7 @@ public record Session(
         Long.parseLong(f[5]));
   }
 
-  /** The key as text, each byte a character. For tests, whose keys are no secrets. */
+  /** Returns the key decoded as ISO-8859-1. Use it only in tests, where keys are not secret. */
   public String keyText() {
     return new String(key, StandardCharsets.ISO_8859_1);
   }
@@ -69,7 +72,7 @@ public record Session(
     return 31 * Arrays.hashCode(key) + Long.hashCode(lastAccess);
   }
 
-  /** Does not show the key, which may be a password. */
+  /** Omits the key, because it may be a password. */
   @Override
   public String toString() {
     return "Session[" + listener + "/" + service + "/" + backend + ", " + key.length + " bytes]";

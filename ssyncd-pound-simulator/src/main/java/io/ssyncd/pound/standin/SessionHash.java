@@ -5,30 +5,29 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The hash that Pound keeps a service's sessions in, so that a dump comes in Pound's order: linear
- * hashing as OpenSSL's LHASH does it (1.1 to 3.0) over a 32-bit FNV hash that sign-extends the
- * key's bytes. One bucket is split, or merged, at a time; buckets are walked from the last to the
- * first.
+ * Reimplements Pound's session hash table, so that dumps have the same order as Pound's. It uses
+ * linear hashing as in OpenSSL's LHASH (1.1 to 3.0), with a 32-bit FNV hash that sign-extends the
+ * key's bytes. Buckets are split or merged one at a time, and iterated from last to first.
  *
- * <p>Not thread-safe: a service's lock guards it.
+ * <p>Not thread-safe; guarded by the service's lock.
  */
 final class SessionHash {
   private static final int FNV_OFFSET = 0x811c9dc5;
   private static final int FNV_PRIME = 0x01000193;
 
-  /** Fewest buckets that shrinking leaves; half as many are in use at the start. */
+  /** The table never shrinks below this many buckets. It starts with half as many in use. */
   private static final int MIN_BUCKETS = 16;
 
-  /** Loads are counted in 1/256 of an entry a bucket. */
+  /** The load factor is a fixed-point number, in units of 1/256 entry per bucket. */
   private static final int LOAD_UNIT = 256;
 
-  /** From this load on an addition first splits a bucket. */
+  /** At or above this load factor, an insertion first splits a bucket. */
   private static final int SPLIT_LOAD = 2 * LOAD_UNIT;
 
-  /** Down to this load a removal merges two buckets. */
+  /** At or below this load factor, a removal merges two buckets. */
   private static final int MERGE_LOAD = LOAD_UNIT;
 
-  /** What a session is to its service. */
+  /** One session in a bucket's linked list. */
   static final class Entry {
     final byte[] key;
     private final long hash;
@@ -51,10 +50,10 @@ final class SessionHash {
   private @Nullable Entry[] buckets = new @Nullable Entry[MIN_BUCKETS];
   private int inUse = MIN_BUCKETS / 2;
 
-  /** Buckets of the level that is being split: a power of two. */
+  /** Number of buckets at the start of the current linear hashing round. Always a power of two. */
   private int level = MIN_BUCKETS / 2;
 
-  /** The bucket of the level that is split next; those before it have been. */
+  /** Index of the next bucket to split. Lower buckets have already been split in this round. */
   private int split;
 
   private int size;
@@ -82,7 +81,10 @@ final class SessionHash {
     return null;
   }
 
-  /** Adds an entry, or gives the one of that key a new value; true if the key was there. */
+  /**
+   * Adds the entry, or updates the entry with the same key. Returns true if the key already
+   * existed.
+   */
   boolean put(Entry entry) {
     if (load() >= SPLIT_LOAD) {
       grow();
@@ -106,7 +108,7 @@ final class SessionHash {
     return false;
   }
 
-  /** Takes the entry of a key out; null if there is none. */
+  /** Removes and returns the key's entry, or returns null if there is none. */
   @Nullable Entry remove(byte[] key) {
     long hash = hash(key);
     int bucket = bucketOf(hash);
@@ -128,7 +130,9 @@ final class SessionHash {
     return null;
   }
 
-  /** Shows every entry, in the order of a dump; the action may remove the entry it is shown. */
+  /**
+   * Visits every entry in Pound's dump order. The action may remove the entry that it is visiting.
+   */
   void forEach(Consumer<Entry> action) {
     for (int i = inUse - 1; i >= 0; i--) {
       Entry e = buckets[i];
@@ -141,7 +145,8 @@ final class SessionHash {
   }
 
   /**
-   * Like {@link #forEach}, for an action that removes many: hardly any bucket is merged meanwhile.
+   * Like {@link #forEach}, but suppresses almost all bucket merges, so that the action can remove
+   * many entries.
    */
   void sweep(Consumer<Entry> action) {
     mergeLoad = 0;
@@ -182,7 +187,7 @@ final class SessionHash {
         }
         stayLast = e;
       } else {
-        // Moved entries end up in reverse order, as in LHASH.
+        // Moved entries end up in reverse order, as in OpenSSL's LHASH.
         e.next = moved;
         moved = e;
       }

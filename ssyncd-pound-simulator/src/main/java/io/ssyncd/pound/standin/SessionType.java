@@ -1,8 +1,11 @@
 package io.ssyncd.pound.standin;
 
-/** How a service of Pound finds the session key in a request ({@code Session ... Type}). */
+/**
+ * Where a Pound service finds the session key in a request (the {@code Type} of its {@code Session}
+ * block).
+ */
 public enum SessionType {
-  /** No {@code Session} block: the service keeps no sessions and the sweep passes it by. */
+  /** The service has no {@code Session} block, so it keeps no sessions and expiry skips it. */
   NONE,
   IP,
   COOKIE,
@@ -11,7 +14,10 @@ public enum SessionType {
   BASIC,
   HEADER;
 
-  /** Whether the block must have an {@code ID}. */
+  /**
+   * Returns whether a pound.cfg {@code Session} block of this type requires an {@code ID}
+   * directive.
+   */
   public boolean needsId() {
     return this == COOKIE || this == URL || this == HEADER;
   }

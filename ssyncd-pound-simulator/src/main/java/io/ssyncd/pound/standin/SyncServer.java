@@ -19,18 +19,23 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The socket and the one thread that accepts, receives and handles requests, in the order in which
- * they became ready. Of a connection on which data and a hang-up are found together the data is
- * dropped, as Pound 2.8a.15 does ({@code receive_task}): it looks for the hang-up first.
+ * Serves the simulator's session socket. One thread accepts connections and handles requests in the
+ * order in which they become ready. If data and a hang-up arrive together, the data is dropped,
+ * because Pound 2.8a.15 ({@code receive_task}) checks for the hang-up first.
  */
 final class SyncServer implements Closeable {
-  /** What Pound passes to listen(). */
+  /** The backlog that Pound passes to listen(). */
   private static final int BACKLOG = 2;
 
-  /** Several times what a Unix socket's send buffer holds (212,992 bytes by default). */
+  /**
+   * Size of the read buffer: several times a Unix socket's default send buffer of 212,992 bytes.
+   */
   private static final int READ_BYTES = 1 << 20;
 
-  /** Room that no single read fills, so that no read ends within a frame that was sent whole. */
+  /**
+   * Free buffer space required before each read. No single read can fill it, so a frame sent in one
+   * write is never split.
+   */
   private static final int WHOLE_READ_BYTES = READ_BYTES / 2;
 
   private final SyncStream stream;
@@ -48,9 +53,9 @@ final class SyncServer implements Closeable {
   private volatile boolean closed;
 
   /**
-   * Binds the socket, replacing a file of that name.
+   * Binds the socket, replacing any existing file.
    *
-   * @param death called by the receiving thread with the reason, at most once
+   * @param death called at most once, on the receiving thread, with the reason for a crash
    */
   SyncServer(
       Path path,
@@ -84,7 +89,10 @@ final class SyncServer implements Closeable {
     thread.start();
   }
 
-  /** Stops receiving, as a Pound that is busy elsewhere; connects are queued up to the backlog. */
+  /**
+   * Stops or resumes reading, to simulate a busy Pound. New connections queue up to the listen
+   * backlog.
+   */
   void stall(boolean value) {
     stallLock.lock();
     try {
@@ -95,7 +103,7 @@ final class SyncServer implements Closeable {
     }
   }
 
-  /** Stops receiving by itself once so many more sessions were written. */
+  /** Stops reading from the socket after the given number of further session writes. */
   void stallAfterWrites(long more) {
     stallAt = handler.writes() + more;
   }
@@ -104,7 +112,8 @@ final class SyncServer implements Closeable {
     String reason = null;
     try {
       while (!closed) {
-        // With an action the keys come in the order of epoll: what became ready first.
+        // The callback form of select() preserves epoll's order, so the channel that became ready
+        // first is handled first.
         selector.select(this::ready);
       }
     } catch (DeathInThread e) {
@@ -118,7 +127,10 @@ final class SyncServer implements Closeable {
     }
   }
 
-  /** Closes every connection, then the socket; returns the reason to die of, if any. */
+  /**
+   * Closes all connections and the socket. Returns the crash reason, or null after a clean
+   * shutdown.
+   */
   private @Nullable String closeAll(@Nullable String reason) {
     try {
       for (SelectionKey key : selector.keys()) {
@@ -188,7 +200,7 @@ final class SyncServer implements Closeable {
     }
   }
 
-  /** Reads what is there; false when the other side has hung up, even if there was data. */
+  /** Reads the available bytes. Returns false if the peer has hung up, even if data arrived too. */
   private boolean fill(SocketChannel connection) {
     try {
       int count = connection.read(received);
@@ -197,14 +209,14 @@ final class SyncServer implements Closeable {
       }
       return count >= 0;
     } catch (IOException e) {
-      // The other side closed with data of ours unread (ECONNRESET), or a failed send closed it.
+      // The peer closed with unread data (ECONNRESET), or a failed send closed the connection.
       return false;
     }
   }
 
   /**
-   * Ends the thread, which closes every connection and the socket. The file stays, as Pound's does.
-   * Returns when all is closed, unless called by the thread itself.
+   * Stops the receiving thread, which closes all connections and the socket. As with Pound, the
+   * socket file remains. Waits for the thread unless called on it.
    */
   @Override
   public void close() {
@@ -225,7 +237,7 @@ final class SyncServer implements Closeable {
     }
   }
 
-  /** Carries a death out of the selector's action. */
+  /** Wraps a simulated crash so that it can propagate out of the selector's callback. */
   private static final class DeathInThread extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -12,15 +12,16 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The one stream of announcements. There is a single current connection, the last that was
- * accepted; a counter of connections that any close sets to zero; and a mode that SYNC_REQUEST
- * turns on and every accept turns off. A failed send turns the stream off for the rest of the
- * worker's life. All of it as in Pound 2.8a.15 ({@code notify}, {@code send_action}).
+ * The simulator's single stream of session events, which behaves as in Pound 2.8a.15 ({@code
+ * notify}, {@code send_action}). Events go to the most recently accepted connection. SYNC_REQUEST
+ * enables them, and every new connection disables them. Closing any connection resets the
+ * connection counter to zero, which also stops events. A failed send disables them until the worker
+ * restarts.
  *
- * <p>Thread-safe. A send blocks for as long as the client does not read.
+ * <p>Thread-safe. A send blocks while the client is not reading.
  */
 final class SyncStream implements Announcer {
-  /** Around farm name, key and content: 29 bytes, plus three strings of at most 255. */
+  /** A frame has 29 fixed bytes, plus the farm name, key and content of at most 255 bytes each. */
   private static final int MAX_FRAME_BYTES = 29 + 3 * 255;
 
   private static final int MAX_PAUSE_NANOS = 1_000_000;
@@ -30,7 +31,7 @@ final class SyncStream implements Announcer {
       ByteBuffer.allocateDirect(MAX_FRAME_BYTES).order(ByteOrder.LITTLE_ENDIAN);
   private final LongAdder sent = new LongAdder();
 
-  /** Written by the receiving thread, and by whoever fails to send. */
+  /** The connection that receives session events. Written by the receiving thread. */
   private volatile @Nullable SocketChannel current;
 
   private volatile boolean listening;
@@ -43,19 +44,22 @@ final class SyncStream implements Announcer {
     this.farm = farm.getBytes(StandardCharsets.UTF_8);
   }
 
-  /** A new connection steals the stream; it hears nothing before it asks. */
+  /** Redirects events to the new connection. No events are sent until a SYNC_REQUEST arrives. */
   void accepted(SocketChannel connection) {
     current = connection;
     connections.incrementAndGet();
     listening = false;
   }
 
-  /** Any connection that closes silences all. */
+  /** Stops events to all clients, as Pound does when any one connection closes. */
   void closed() {
     connections.set(0);
   }
 
-  /** SYNC_REQUEST turns it on; a WRITE turns it off while it is handled. */
+  /**
+   * Enables or disables session events. SYNC_REQUEST enables them, and they are disabled while a
+   * WRITE is handled.
+   */
   void listening(boolean value) {
     listening = value;
   }
@@ -64,27 +68,29 @@ final class SyncStream implements Announcer {
     return listening;
   }
 
-  /** Whether a failed send turned the stream off. */
+  /** Returns whether a failed send has disabled session events permanently. */
   boolean deaf() {
     return deaf;
   }
 
-  /** Connections counted since one closed; not the number that are open. */
+  /**
+   * Returns the number of connections accepted since the last close, which may differ from the
+   * number that are open.
+   */
   int connections() {
     return connections.get();
   }
 
-  /** Frames sent. */
   long sent() {
     return sent.sum();
   }
 
-  /** Whether a send waits for the client at this moment. */
+  /** Returns whether a send is currently waiting for the client to read. */
   boolean blocked() {
     return blocked;
   }
 
-  /** Ends a send that waits. */
+  /** Aborts a blocked send and all later sends. */
   void stop() {
     stopped = true;
   }
@@ -109,7 +115,7 @@ final class SyncStream implements Announcer {
       int action, int listener, int service, int backend, byte[] key, String content, long access) {
     frame.clear();
     frame.put((byte) 0xef).put((byte) 0xab).put((byte) 6);
-    // Pound always says 5.
+    // Pound always sends 5 in the length field, regardless of the frame's size.
     frame.putShort((short) 5).put((byte) action);
     string(farm);
     frame.putInt(listener).putInt(service).putInt(backend);
@@ -122,7 +128,8 @@ final class SyncStream implements Announcer {
   }
 
   /**
-   * An empty string is left out with its size, as Pound does; keys and contents never are empty.
+   * Writes a length byte and the value. Like Pound, it omits both for an empty value; keys and
+   * contents are never empty.
    */
   private void string(byte[] value) {
     if (value.length > 0) {
@@ -142,7 +149,8 @@ final class SyncStream implements Announcer {
       }
       sent.increment();
     } catch (IOException e) {
-      // EPIPE and its like: deaf for good. Nothing else may be done about it, that is the quirk.
+      // Reproduce a Pound bug: after a send error such as EPIPE, Pound never sends session events
+      // again.
       deaf = !stopped;
       closeAfterFailure(to);
     } finally {

@@ -13,7 +13,10 @@ import java.util.SplittableRandom;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The services of a farm by position. Thread-safe: the structure does not change. */
+/**
+ * The session tables of a farm's services, indexed by listener and service. Thread-safe, because
+ * the set of services never changes.
+ */
 final class Tables {
   private final List<List<ServiceTable>> listeners = new ArrayList<>();
   private final List<ServiceTable> globals = new ArrayList<>();
@@ -37,7 +40,10 @@ final class Tables {
     return listener >= 0 && listener < listeners.size();
   }
 
-  /** A service by position, listener -1 for the global ones; null if there is none. */
+  /**
+   * Returns the service at the given indexes, or null if there is none. Listener -1 selects the
+   * global services.
+   */
   @Nullable ServiceTable service(int listener, int service) {
     if (listener != -1 && !hasListener(listener)) {
       return null;
@@ -46,14 +52,14 @@ final class Tables {
     return service >= 0 && service < services.size() ? services.get(service) : null;
   }
 
-  /** The numbered services in the order of a dump. */
+  /** Returns the services of all listeners in dump order, without the global services. */
   List<ServiceTable> numbered() {
     List<ServiceTable> all = new ArrayList<>();
     listeners.forEach(all::addAll);
     return all;
   }
 
-  /** The numbered services and the global ones. */
+  /** Returns the services of all listeners, followed by the global services. */
   List<ServiceTable> all() {
     List<ServiceTable> all = numbered();
     all.addAll(globals);
@@ -64,7 +70,7 @@ final class Tables {
     return all().stream().mapToInt(ServiceTable::size).sum();
   }
 
-  /** The sessions in the order of a dump, without those of global services. */
+  /** Returns the sessions in dump order, without those of global services. */
   List<Session> sessions() {
     List<Session> all = new ArrayList<>();
     for (ServiceTable service : numbered()) {
@@ -74,7 +80,8 @@ final class Tables {
   }
 
   /**
-   * SHA-256 over ids, key and last access of every session, whatever their order; 32 hex digits.
+   * Returns an order-independent SHA-256 digest of the sessions' ids, keys, addresses and last
+   * access times, truncated to 32 hex digits.
    */
   static String digest(List<Session> sessions) {
     List<Session> sorted = new ArrayList<>(sessions);

@@ -6,14 +6,17 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
-/** Requests of clients with keys {@code PREFIX0, PREFIX1, ...}, taking the services in turn. */
+/**
+ * Generates client requests with the keys {@code PREFIX0, PREFIX1, ...}, round-robin across the
+ * services.
+ */
 final class Traffic {
-  /** Highest rate that may be asked for, requests a second. */
+  /** Maximum rate, in requests per second. */
   static final int MAX_RATE = 1_000_000;
 
   private static final long SECOND = 1_000_000_000L;
 
-  /** How long the thread sleeps at most when it is ahead. */
+  /** How long the traffic thread sleeps when it is ahead of schedule. */
   private static final long NAP_NANOS = 1_000_000;
 
   private final List<ServiceTable> services;

@@ -8,7 +8,10 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** What lives and dies together in Pound: tables, stream, socket, sweep. */
+/**
+ * Models Pound's worker process. It owns everything that a crash destroys: the session tables,
+ * event stream, socket and expiry timer.
+ */
 final class Worker implements Closeable {
   private final Tables tables;
   private final SyncStream stream;
@@ -30,9 +33,9 @@ final class Worker implements Closeable {
   }
 
   /**
-   * Opens the socket.
+   * Creates a worker and binds its socket.
    *
-   * @param death called with the reason when something kills the worker, at most once
+   * @param death called at most once with the reason when the worker crashes
    */
   static Worker open(
       Farm farm,
@@ -61,7 +64,7 @@ final class Worker implements Closeable {
     return worker;
   }
 
-  /** Begins to accept and receive. */
+  /** Starts accepting connections and reading requests. */
   void start() {
     server.start();
   }

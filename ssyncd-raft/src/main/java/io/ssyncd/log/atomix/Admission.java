@@ -15,19 +15,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How a member without a log comes into its cluster. It asks those that its configuration names,
- * over and over:
+ * Forms or joins a cluster when this member starts without a Raft log. It polls the configured
+ * members until one of these cases applies:
  *
  * <ul>
- *   <li>a majority of them, itself included, has no log either, and nobody in reach has one: this
- *       is a new cluster, and its members are those of the configuration;
- *   <li>somebody has a log, and this member is to be one: it takes the members from there and lets
- *       itself be filled. If it votes already, it has lost its directory: see {@link LostLogGuard};
- *       enough of the others have to be in reach for that;
- *   <li>it is no member, or nobody answers: it goes on asking. It forms no cluster by itself.
+ *   <li>A majority, including this member, has no log, and no reachable member has one. These
+ *       members form a new cluster from the configuration.
+ *   <li>Another member has a log and lists this member. This member adopts that member list and
+ *       copies the log. If it is already a voter, it has lost its data directory and first needs
+ *       responses from enough other voters, see {@link LostLogGuard}.
  * </ul>
  *
- * <p>On the thread of {@link Peers}, until it is admitted.
+ * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
+ * alone. Runs on the thread of {@link Peers}.
  */
 final class Admission {
   private static final Logger log = LoggerFactory.getLogger(Admission.class);
@@ -59,7 +59,10 @@ final class Admission {
     this.thread = thread;
   }
 
-  /** Answers from now on, and asks if this member has no log. */
+  /**
+   * Starts serving cluster state requests. If this member has no Raft log, also starts forming or
+   * joining a cluster.
+   */
   void start() {
     transport.handle(
         SUBJECT, (from, bytes) -> embedding.place().clusterInfo().thenApply(ClusterInfo::encode));
@@ -76,12 +79,15 @@ final class Admission {
     transport.unhandle(SUBJECT);
   }
 
-  /** What is waited for, in words; null if nothing is, or nobody has answered. */
+  /**
+   * Returns why this member cannot join its cluster yet, or null if it has joined or no peer has
+   * responded.
+   */
   @Nullable String waiting() {
     return admitted ? null : waiting;
   }
 
-  /** Whether this member has a place in its cluster. */
+  /** Returns whether this member has formed or joined its cluster. */
   boolean admitted() {
     return admitted;
   }

@@ -16,13 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a log the log of a cluster of one, before it is opened: for a survivor that an operator
- * told to go on without the others. The log itself stays as it is, so that terms and indexes go on
- * growing; everything in it counts, for this member alone is a majority now. What it had
- * acknowledged and did not know to be committed is committed by that.
+ * Rewrites the stored membership to a single-member cluster before the log is opened, so that an
+ * operator can continue with one survivor. The log is unchanged, so terms and indexes keep
+ * increasing. All its entries become committed, because this member alone is now a majority.
  *
- * <p>Raft forbids this: the others might be a majority elsewhere. It is safe only under another
- * name of the cluster, by which old and new members refuse each other.
+ * <p>This violates Raft's membership rules (Raft paper, section 6), because the former members
+ * could still form a majority. It is safe only with a new cluster name, which makes old and new
+ * members reject each other.
  */
 final class Alone {
   private static final Logger log = LoggerFactory.getLogger(Alone.class);
@@ -30,10 +30,11 @@ final class Alone {
   private Alone() {}
 
   /**
-   * Changes the files. May be done again, after a crash on the way.
+   * Rewrites the membership files. The operation is idempotent, so it can be repeated after a
+   * crash.
    *
    * @param last the last index of the log
-   * @throws LogRefusedException if they cannot be read or written; says why
+   * @throws LogRefusedException if the files cannot be read or written
    */
   static void make(LogConfig config, long last) throws LogRefusedException {
     try {
@@ -43,11 +44,11 @@ final class Alone {
       SmallFile copy = ConfigurationFile.copy(config.directory());
       byte[] known = copy.read();
       if (known == null) {
-        return; // never was in a cluster: this start begins one
+        return; // This member never belonged to a cluster, so there is no membership to rewrite.
       }
       Serializer serializer = Serializer.using(RaftTypes.STORAGE);
       Configuration raft = serializer.decode(known);
-      // Newer than whatever the log has to say of members up to now.
+      // The new member list must supersede every membership change that is already in the log.
       long index = Math.max(last, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(config.member(), config.self());

@@ -8,7 +8,7 @@ import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells the listener what changed between views, in their order and from one thread. */
+/** Delivers role and leader changes to the {@link LogListener}, in order and on a single thread. */
 final class Announcer {
   private static final Logger log = LoggerFactory.getLogger(Announcer.class);
 
@@ -21,7 +21,10 @@ final class Announcer {
     this.thread = thread;
   }
 
-  /** Announces the difference to the view before; may be called by any thread. */
+  /**
+   * Notifies the listener if the role, leader or term differs from the previous call. May be called
+   * from any thread.
+   */
   void announce(View now) {
     execute(() -> tell(now));
   }

@@ -1,20 +1,21 @@
 package io.ssyncd.log.atomix;
 
-/** What the cluster said to a request of {@link SessionLine}. */
+/** The Raft server's response to a request from {@link SessionLine}. */
 sealed interface Answer {
   /**
-   * It is committed and applied.
+   * The request was committed and applied.
    *
-   * @param index its place in the log; for a new session its id
-   * @param result what the service answered
+   * @param index the entry's log index, which is also the ID of a newly opened client session
+   * @param result the state machine's result
    */
   record Done(long index, byte[] result) implements Answer {}
 
   /**
-   * Not now: no leader, a leader that stepped down, a server that is not ready.
+   * The request failed temporarily, because there is no leader, the leader stepped down, or the
+   * server is not ready.
    *
-   * @param why for people
-   * @param perhapsTaken whether it may be in a log all the same
+   * @param why a description for log messages
+   * @param perhapsTaken whether the request may nevertheless have been appended to a log
    */
   record Later(String why, boolean perhapsTaken) implements Answer {
     /** The request may have been appended to a log despite the failure. */
@@ -28,9 +29,12 @@ sealed interface Answer {
     }
   }
 
-  /** The cluster does not know the session (any more): this request changed nothing. */
+  /** The request had no effect, because the cluster does not know its Raft client session. */
   record Gone(String why) implements Answer {}
 
-  /** The request cannot succeed in this session; it may have been applied. */
+  /**
+   * The request cannot succeed in the current Raft client session, although it may have been
+   * applied.
+   */
   record Broken(String why) implements Answer {}
 }

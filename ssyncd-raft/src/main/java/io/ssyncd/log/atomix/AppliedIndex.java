@@ -4,7 +4,10 @@ import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-/** The last index that the state machine has seen, and those who wait for one. */
+/**
+ * Tracks the last log index applied to the state machine, and completes futures that wait for an
+ * index.
+ */
 final class AppliedIndex {
   private final Executor completer;
   private final PriorityQueue<Waiter> waiters = new PriorityQueue<>();
@@ -12,7 +15,8 @@ final class AppliedIndex {
   private volatile boolean awaited;
 
   /**
-   * @param completer runs what waiters do, so that the state machine's thread need not
+   * @param completer runs the waiters' callbacks, so that they cannot delay the state machine's
+   *     thread
    */
   AppliedIndex(Executor completer) {
     this.completer = completer;
@@ -29,7 +33,7 @@ final class AppliedIndex {
     return index;
   }
 
-  /** Called by the state machine's thread alone. */
+  /** Records a newly applied index. Only the state machine's thread may call this. */
   void reached(long newIndex) {
     index = newIndex;
     if (awaited) {
@@ -37,7 +41,7 @@ final class AppliedIndex {
     }
   }
 
-  /** Completes with {@code wanted} once it has been seen. */
+  /** Returns a future that completes with {@code wanted} once that index has been applied. */
   CompletableFuture<Long> when(long wanted) {
     CompletableFuture<Long> done = new CompletableFuture<>();
     synchronized (waiters) {

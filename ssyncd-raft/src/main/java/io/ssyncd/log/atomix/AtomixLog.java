@@ -35,8 +35,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated log on Atomix Raft 3.1.12. What Atomix does not keep by itself is guarded by the
- * small classes beside this one; each names what it guards against.
+ * Implements the replicated log on Atomix Raft 3.1.12. Other classes in this package enforce the
+ * Raft guarantees that Atomix does not, and each documents the defect that it works around.
  */
 public final class AtomixLog implements ReplicatedLog {
   private static final Duration HAND_OVER = Duration.ofSeconds(2);
@@ -55,17 +55,17 @@ public final class AtomixLog implements ReplicatedLog {
   private volatile Comparator<LogMember> merit = LeadershipTransfer.BY_NAME;
   private volatile @Nullable Questions questions;
 
-  /** With the default tuning. */
+  /** Creates a log with the default tuning. */
   public AtomixLog(LogConfig config) {
     this(config, AtomixTuning.defaults());
   }
 
-  /** With a tuning of one's own. */
+  /** Creates a log with custom tuning. */
   public AtomixLog(LogConfig config, AtomixTuning tuning) {
     this(config, tuning, Reach.ALL, disk(config));
   }
 
-  /** With a network and a disk that a test bends. */
+  /** Creates a log in which a test can inject network and disk faults. */
   AtomixLog(LogConfig config, AtomixTuning tuning, Reach reach, Syncer.@Nullable Disk disk) {
     this.config = config;
     this.tuning = tuning;
@@ -107,9 +107,10 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   /**
-   * The members that a log in this directory knows of; empty if it knows of none.
+   * Returns the member list stored in a log directory, or an empty map if none is stored.
    *
-   * @throws UncheckedIOException if the file cannot be read or is damaged; says the way out
+   * @throws UncheckedIOException if the file is unreadable or corrupt; the message explains how to
+   *     recover
    */
   public static SortedMap<String, LogConfig.MemberAddress> knownMembers(Path directory) {
     byte[] kept = new SmallFile(directory, "members", Roster.MAX_BYTES).read();
@@ -142,8 +143,9 @@ public final class AtomixLog implements ReplicatedLog {
     if (member == null) {
       return notRunning();
     }
-    // Not a linearizable query of Atomix: a new leader answers those before it has applied what its
-    // predecessor committed.
+    // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
+    // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
+    // paper.
     return member
         .line
         .submit(Operation.barrier(tuning.proposalTimeout()))
@@ -178,7 +180,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     return member.embedding.snapshot(
         () -> {
-          // A snapshot counts once the next entry has been applied: a barrier is one.
+          // A snapshot is finalised only after a later entry is applied, so commit a no-op entry.
           var unused = barrier();
         });
   }
@@ -370,7 +372,10 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
-  /** Drops everything at once, as the death of the process would; for tests and demonstrations. */
+  /**
+   * Stops immediately without a leadership transfer, to simulate a process crash in tests and
+   * demonstrations.
+   */
   public void abort() {
     Member member = started;
     if (member != null) {

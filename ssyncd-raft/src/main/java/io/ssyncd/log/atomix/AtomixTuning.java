@@ -3,18 +3,18 @@ package io.ssyncd.log.atomix;
 import java.time.Duration;
 
 /**
- * What may be tuned beside {@link io.ssyncd.log.LogConfig}. The defaults are for production; tests
- * take smaller ones.
+ * Advanced settings that supplement {@link io.ssyncd.log.LogConfig}. The defaults suit production;
+ * tests use smaller values.
  *
- * @param segmentBytes size of a log file on disk; at least {@link #MIN_SEGMENT_BYTES}. The log is
- *     dropped in whole files
- * @param compactBytes a snapshot is taken once the log on disk is larger than this
- * @param proposalTimeout how long a proposal or barrier may take, its wait included
- * @param sessionTimeout after how long of silence the cluster forgets a member's proposals
- * @param startTimeout how long opening the log and the port may take
- * @param probeInterval how often members exchange notices and clocks
- * @param minFreeBytes with less free space on the log's disk a member does not start, and one that
- *     runs stops; at twice of it there is a warning
+ * @param segmentBytes the size of a log segment, at least {@link #MIN_SEGMENT_BYTES}; compaction
+ *     deletes only complete segments
+ * @param compactBytes the log size above which a snapshot is taken
+ * @param proposalTimeout the timeout of a proposal or read barrier, including its time in the queue
+ * @param sessionTimeout the idle time after which a member's Raft client session expires
+ * @param startTimeout the timeout for opening the log and the port
+ * @param probeInterval how often members exchange status messages and clock samples
+ * @param minFreeBytes the free disk space below which a member stops or refuses to start; a warning
+ *     is raised below twice this value
  */
 public record AtomixTuning(
     int segmentBytes,
@@ -25,12 +25,12 @@ public record AtomixTuning(
     Duration probeInterval,
     long minFreeBytes) {
 
-  /** A segment must hold a few of the largest entries. */
+  /** The minimum log segment size, which leaves space for several entries of the maximum size. */
   public static final int MIN_SEGMENT_BYTES = 1024 * 1024;
 
   /**
-   * Five segments of production: with less, Atomix takes snapshots of its own, and with less than
-   * three it makes no new segment.
+   * The size of five default log segments. With less free space Atomix takes its own snapshots, and
+   * below three segments it cannot create a new one.
    */
   public static final long DEFAULT_MIN_FREE_BYTES = 160L * 1024 * 1024;
 
@@ -45,9 +45,9 @@ public record AtomixTuning(
   }
 
   /**
-   * For production. The sizes of the log's files can be made smaller with the system properties
-   * {@code ssyncd.log.segment-bytes} and {@code ssyncd.log.compact-bytes}, so that a test with
-   * processes need not fill 256 MiB before a log is compacted; nothing else has a use for them.
+   * Returns the production settings. Multi-process tests can set the system properties {@code
+   * ssyncd.log.segment-bytes} and {@code ssyncd.log.compact-bytes} to trigger compaction without
+   * writing 256 MiB. The properties have no other use.
    */
   public static AtomixTuning defaults() {
     return new AtomixTuning(
@@ -60,7 +60,7 @@ public record AtomixTuning(
         DEFAULT_MIN_FREE_BYTES);
   }
 
-  /** The same with another bound on free space. */
+  /** Returns a copy with a different minimum of free disk space. */
   public AtomixTuning withMinFreeBytes(long bytes) {
     return new AtomixTuning(
         segmentBytes,

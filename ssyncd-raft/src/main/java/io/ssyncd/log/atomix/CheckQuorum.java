@@ -8,18 +8,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a leader step down when no majority responds (Ongaro's thesis, section 6.2). Otherwise its
- * heartbeats keep the followers that it still reaches from electing another member, see {@link
- * LeaderStickiness}.
+ * Makes a leader step down when no majority responds (Ongaro's dissertation, section 6.2).
+ * Otherwise its heartbeats would keep the followers that it still reaches from electing another
+ * member, see {@link LeaderStickiness}.
  *
- * <p>Atomix steps down after three consecutive failed requests to a member, but it resets that
- * count at each pre-vote from the member. A leader that can receive but not send would never reach
- * it. Runs on the server's thread.
+ * <p>Atomix steps down after three consecutive failed requests to a member, but resets that count
+ * at each pre-vote from the member. A leader that can receive but not send would therefore never
+ * step down. Runs on the Raft thread.
  */
 final class CheckQuorum {
   private static final Logger log = LoggerFactory.getLogger(CheckQuorum.class);
 
-  /** As many request timeouts as Atomix waits for. */
+  /**
+   * The number of request timeouts without a quorum after which the leader steps down. Atomix uses
+   * the same number.
+   */
   private static final int REQUEST_TIMEOUTS = 3;
 
   private final RaftContext context;

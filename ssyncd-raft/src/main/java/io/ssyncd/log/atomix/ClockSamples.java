@@ -5,16 +5,16 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates another member's clock from request and answer, as NTP does: of the last samples the
- * one with the shortest way is believed, its error is at most half of that way. Theirs is a wall
- * clock, ours the monotonic one, so that nothing is wrong after ours was set; when theirs was, the
- * samples contradict each other, and the newest holds. Not thread-safe.
+ * Estimates another member's clock offset from request and response timestamps, as NTP does. The
+ * recent sample with the shortest round trip is used, and the error is at most half that round
+ * trip. Local timestamps are monotonic, so a step of the local clock does no harm. A step of the
+ * remote clock makes the samples disagree, and the older ones are then discarded. Not thread-safe.
  */
 final class ClockSamples {
-  /** How many samples are kept. */
+  /** The number of recent clock samples that are kept. */
   static final int WINDOW = 16;
 
-  /** Clocks that are being corrected differ by less within a window, in microseconds. */
+  /** The maximum drift in microseconds that NTP slewing can explain within the sample window. */
   private static final long SLEWED = 5_000;
 
   private final long[] offsets = new long[WINDOW];
@@ -22,20 +22,20 @@ final class ClockSamples {
   private int count;
 
   /**
-   * Adds a sample; all in microseconds.
+   * Adds a clock sample. All times are in microseconds.
    *
-   * @param sent ours, monotonic, when the request left
-   * @param received theirs, of the wall, when it arrived
-   * @param answered theirs, when the answer left
-   * @param returned ours, when it arrived
+   * @param sent the local monotonic time when the request was sent
+   * @param received the remote wall-clock time when the request arrived
+   * @param answered the remote wall-clock time when the response was sent
+   * @param returned the local monotonic time when the response arrived
    */
   void add(long sent, long received, long answered, long returned) {
     long delay = returned - sent - (answered - received);
     if (delay < 0) {
-      // Their clock was set meanwhile.
+      // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;
     }
-    // Not the mean of two differences: their sum may be too large.
+    // This equals NTP's mean of two differences, but avoids their sum, which could overflow.
     long offset = received - sent - delay / 2;
     if (count > 0) {
       int best = best();
@@ -50,9 +50,9 @@ final class ClockSamples {
   }
 
   /**
-   * How far their clock is ahead of ours; null without a sample.
+   * Returns how far the remote wall clock is ahead of the local one, or null without a sample.
    *
-   * @param wallAhead how far our wall clock is ahead of our monotonic one, in microseconds
+   * @param wallAhead the local wall-clock time minus the local monotonic time, in microseconds
    */
   @Nullable ClockOffset offset(long wallAhead) {
     if (count == 0) {

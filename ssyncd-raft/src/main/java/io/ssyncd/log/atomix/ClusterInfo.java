@@ -12,15 +12,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What a member answers to one that has no log yet. As bytes, big-endian: {@code version u8 = 1 |
- * formed u8 | term i64 | end: term i64, index i64 | configuration: index i64, term i64, time i64,
- * count u8, (name, type u8)[count] | roster}.
+ * The cluster state that a member reports to a member without a Raft log. The big-endian encoding
+ * is {@code version u8 = 1 | formed u8 | term i64 | last entry: term i64, index i64 |
+ * configuration: index i64, term i64, time i64, count u8, (name, type u8)[count] | member list}.
  *
- * @param formed whether it has a configuration and anything in its log
- * @param term its term
- * @param end where its log ends
- * @param configuration Raft's, who votes; meaningless if not formed
- * @param roster who shall be a member, and where
+ * @param formed whether the responder has a Raft configuration and a non-empty log
+ * @param term the responder's current term
+ * @param end the responder's last log entry
+ * @param configuration the Raft configuration, valid only if {@code formed} is true
+ * @param roster the desired members and their addresses
  */
 record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuration, Roster roster) {
   private static final byte VERSION = 1;
@@ -28,12 +28,12 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
       2 + 8 + 16 + 24 + 1 + LogConfig.MAX_MEMBERS * 257 + Roster.MAX_BYTES;
 
   /**
-   * Raft's configuration.
+   * A serialisable copy of a Raft cluster configuration.
    *
-   * @param index of the entry that made it
-   * @param term of that entry
-   * @param time of that entry, wall-clock milliseconds
-   * @param types by name
+   * @param index the index of the configuration's log entry
+   * @param term the term of that entry
+   * @param time the timestamp of that entry, in milliseconds since 1970
+   * @param types the Atomix member type of each member, by name
    */
   record Voters(long index, long term, long time, Map<String, RaftMember.Type> types) {
     static final Voters NONE = new Voters(0, 0, 1, Map.of());
@@ -74,9 +74,9 @@ record ClusterInfo(boolean formed, long term, LastEntry end, Voters configuratio
   }
 
   /**
-   * Reads an answer.
+   * Decodes a cluster state message.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static ClusterInfo decode(byte[] bytes) {
     FieldReader from =

@@ -10,9 +10,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Who the members are, who of them answers, and how far this one is. From any thread. */
+/**
+ * Reports the local Raft state, the members and their reachability. May be called from any thread.
+ */
 final class ClusterStatus {
-  /** For so many election timeouts an answer counts. */
+  /**
+   * The number of election timeouts for which a member's last response counts towards the quorum.
+   */
   private static final int QUORUM_TIMEOUTS = 2;
 
   private final LogConfig config;
@@ -24,7 +28,7 @@ final class ClusterStatus {
   private final AppliedIndex applied;
 
   /**
-   * @param stale when nothing was committed for so long, nothing is
+   * @param stale the time without a commit after which the status reports that there is no quorum
    */
   ClusterStatus(
       LogConfig config,
@@ -43,7 +47,7 @@ final class ClusterStatus {
     this.applied = applied;
   }
 
-  /** See {@link io.ssyncd.log.ReplicatedLog#status}. */
+  /** Implements {@link io.ssyncd.log.ReplicatedLog#status}. */
   LogStatus status() {
     View view = embedding.view();
     long appliedIndex = embedding.appliedIndex(applied.get());
@@ -68,14 +72,15 @@ final class ClusterStatus {
     return heard.majorityWithin(embedding.voters(), config.member(), window);
   }
 
-  /** See {@link io.ssyncd.log.ReplicatedLog#members}. */
+  /** Implements {@link io.ssyncd.log.ReplicatedLog#members}. */
   List<LogMember> members() {
     View view = embedding.view();
     List<String> voters = embedding.voters();
     Map<String, LogConfig.MemberAddress> known =
         membership.inside() ? membership.roster().members() : config.members();
     List<LogMember> members = new ArrayList<>();
-    // Who has no place in its cluster yet does not know who votes: those that it was told of.
+    // A member that has not joined yet has no Raft configuration, so it reports every known member
+    // as a voter.
     boolean told = voters.isEmpty();
     known.forEach(
         (name, where) -> members.add(member(name, where, told || voters.contains(name), view)));

@@ -4,13 +4,12 @@ import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 
 /**
- * Commits what a majority holds. Atomix' leader looks at that only when an append that carried
- * entries is answered. If such an answer is lost or late, the answers to its heartbeats tell it the
- * same, and it does not look. The next entry would help; but before the first entry of its first
- * term is committed a server refuses whatever would make one, and a new cluster stands still for
- * ever. On the server's thread.
+ * Periodically advances the leader's commit index to the entries that a majority has stored (Raft
+ * paper, section 5.3). Atomix does so only on a response to an append with entries, and not on
+ * heartbeat responses. If that response is lost for a new cluster's first entry, the cluster would
+ * hang forever, because Atomix accepts no requests until that entry is committed.
  *
- * <p>How far it comes is told to {@link HeardTimes}.
+ * <p>Also reports commit progress to {@link HeardTimes}. Runs on the Raft thread.
  */
 final class CommitCheck {
   private final RaftContext context;

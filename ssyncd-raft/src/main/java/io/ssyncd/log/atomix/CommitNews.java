@@ -17,14 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells followers at once what is committed. Atomix' leader tells them with the next entries, or
- * with its next heartbeat: in a quiet cluster their tables would be behind by half a heartbeat, and
- * who proposes on a follower would wait as long for each answer.
+ * Sends a new commit index to the followers immediately. Atomix sends it only with the next entries
+ * or heartbeat. In an idle cluster, followers and their proposals would therefore lag by half a
+ * heartbeat interval.
  *
- * <p>A heartbeat of Atomix' own would hold up the entries behind it. This is an append beside them:
- * without entries, after the one that is committed. A follower that holds that one applies it; one
- * that does not refuses, and changes nothing. The leader's count of who holds what never sees the
- * answer. There is one to a member at a time; who does not answer is left to the heartbeats.
+ * <p>An Atomix heartbeat would delay later entries, so this class sends its own empty append, whose
+ * previous entry is the committed one. A follower that lacks that entry rejects the append and
+ * changes nothing. The response never affects the leader's match indexes. At most one such append
+ * per member is in flight, and a failed one is left to the heartbeats.
  */
 final class CommitNews {
   private static final Logger log = LoggerFactory.getLogger(CommitNews.class);
@@ -32,14 +32,14 @@ final class CommitNews {
   private final RaftContext context;
   private final BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send;
 
-  /** Up to which entry members were told that it is committed. */
+  /** The latest commit index that was sent to each member. */
   private final Map<MemberId, Long> told = new ConcurrentHashMap<>();
 
   private final Set<MemberId> underWay = ConcurrentHashMap.newKeySet();
   private volatile long newest;
 
   /**
-   * @param send sends an append whose answer nobody else hears
+   * @param send sends an append request whose response is hidden from Atomix
    */
   CommitNews(
       RaftContext context,
@@ -48,12 +48,15 @@ final class CommitNews {
     this.send = send;
   }
 
-  /** An append leaves for a member. */
+  /** Records the commit index of an append request that is being sent to a member. */
   void told(MemberId member, long commitIndex) {
     told.put(member, commitIndex);
   }
 
-  /** Something was committed. On the server's thread. */
+  /**
+   * Sends the commit index to the followers that have not received it yet. Called on the Raft
+   * thread after the commit index advances.
+   */
   void committed() {
     if (context.getRole() != RaftServer.Role.LEADER) {
       return;
@@ -82,14 +85,21 @@ final class CommitNews {
     }
   }
 
-  /** A leader commits by entries of its own term only, so the last one committed is of that. */
+  /**
+   * Builds an empty append that carries the commit index. The committed entry has the current term,
+   * because a leader advances the commit index only to entries of its own term (Raft paper, section
+   * 5.4.2).
+   */
   private AppendRequest news(long index) {
     return AppendRequest.builder()
         .withTerm(context.getTerm())
         .withLeader(context.getCluster().getMember().memberId())
         .withPrevLogIndex(index)
         .withPrevLogTerm(context.getTerm())
-        .withEntries(Collections.emptyList()) // which the wire format has a number for
+        .withEntries(
+            Collections
+                .emptyList()) // This list class is registered with Kryo, unlike the one that
+                              // List.of() returns.
         .withCommitIndex(index)
         .build();
   }

@@ -18,14 +18,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file in which Atomix 3.1.12 keeps the members (MetaStore), checked before Atomix believes it.
- * It has no checksum, and is written over in place: so a copy of ours counts, see {@link
- * ConfigurationStore}, and Atomix' file is made anew from it where they differ. A directory of an
- * earlier release has no copy yet; there the file has to make sense, and the copy is made from it.
+ * Validates Atomix 3.1.12's membership file (MetaStore) before Atomix reads it. That file has no
+ * checksum and is overwritten in place. The checksummed copy from {@link ConfigurationStore} is
+ * therefore authoritative, and Atomix's file is restored from it if they differ. A directory from
+ * an earlier release has no copy, so the copy is created from Atomix's file after a plausibility
+ * check.
  *
- * <pre>
- * 1 (1), length (4), the members as Atomix' serializer writes them
- * </pre>
+ * <p>The file format is {@code 1 u8 | length i32 | the serialised configuration}.
  */
 final class ConfigurationFile {
   private static final Logger log = LoggerFactory.getLogger(ConfigurationFile.class);
@@ -43,26 +42,27 @@ final class ConfigurationFile {
     this.copy = copy(directory);
   }
 
-  /** The copy behind a checksum. */
+  /** Returns the checksummed backup copy of Atomix's membership file. */
   static SmallFile copy(Path directory) {
     return new SmallFile(directory, "configuration", MAX_BYTES);
   }
 
   /**
-   * Checks the files of a member that has a log, and mends the one by the other.
+   * Checks the membership file of a member that has a log. Restores the file from its backup copy,
+   * or creates a missing copy.
    *
-   * @param directory the log's
-   * @throws LogRefusedException if neither can be believed, or the other cannot be written
+   * @param directory the log directory
+   * @throws LogRefusedException if neither file is valid, or the repair cannot be written
    */
   static void check(Path directory) throws LogRefusedException {
     new ConfigurationFile(directory).check();
   }
 
   /**
-   * Writes both files anew.
+   * Overwrites the membership file and its backup copy.
    *
-   * @param members as Atomix' serializer writes them
-   * @throws LogRefusedException if they cannot be written
+   * @param members the Raft configuration in Atomix's serialised form
+   * @throws LogRefusedException if the files cannot be written
    */
   static void replace(Path directory, byte[] members) throws LogRefusedException {
     ConfigurationFile both = new ConfigurationFile(directory);
@@ -96,7 +96,7 @@ final class ConfigurationFile {
     }
   }
 
-  /** What the copy says; null if there is none, or none that can be believed. */
+  /** Returns the content of the backup copy, or null if the copy is missing or unreadable. */
   private byte @Nullable [] kept() {
     try {
       return copy.read();
@@ -114,7 +114,8 @@ final class ConfigurationFile {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + members.length);
     bytes.put((byte) 1).putInt(members.length).put(members);
     try {
-      // If the power goes now, the next start does it again.
+      // No fsync is needed: after a power failure, the next start restores the file from the backup
+      // copy again.
       Files.write(file, bytes.array());
     } catch (IOException e) {
       throw new LogRefusedException("Cannot write the membership file " + file + ": " + e, e);
@@ -131,7 +132,9 @@ final class ConfigurationFile {
             + Rejoin.text(directory));
   }
 
-  /** The members in a file that makes sense. */
+  /**
+   * Returns the serialised Raft configuration from the file's bytes, and throws if it is invalid.
+   */
   private byte[] members(byte[] found) throws LogRefusedException {
     String problem = problem(found);
     byte[] content = content(found);
@@ -141,7 +144,7 @@ final class ConfigurationFile {
     return content;
   }
 
-  /** What a file holds by its header; null if it has none. */
+  /** Returns the payload that follows the file's header, or null if the header is invalid. */
   private static byte @Nullable [] content(byte[] bytes) {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (in.remaining() < HEADER_BYTES || in.get() != 1) {
@@ -162,7 +165,7 @@ final class ConfigurationFile {
       Configuration found = Serializer.using(RaftTypes.STORAGE).decode(encoded);
       return problem(found);
     } catch (RuntimeException e) {
-      // Whatever the serializer makes of bytes that it did not write.
+      // The serializer can throw any runtime exception for corrupt input.
       return "the file cannot be decoded (" + e + ")";
     }
   }

@@ -6,11 +6,11 @@ import io.atomix.protocols.raft.storage.system.MetaStore;
 import io.atomix.utils.serializer.Serializer;
 
 /**
- * Where Atomix keeps the members, with a copy of ours beside it: Atomix 3.1.12 writes over its file
- * piece by piece, and without a checksum. Ours is on the disk first, as a whole and behind a
- * checksum; at a start it is what counts, see {@link ConfigurationFile}.
+ * An Atomix metadata store that also keeps a checksummed copy of the Raft configuration. Atomix
+ * 3.1.12 overwrites its own file in place and without a checksum. The copy is written first and
+ * atomically, and takes precedence at startup, see {@link ConfigurationFile}.
  *
- * <p>Used by the server's thread.
+ * <p>Used on the Raft thread.
  */
 final class ConfigurationStore extends MetaStore {
   private final SmallFile copy;

@@ -27,11 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which configuration of Raft this server goes by. Raft wants the newest in the log, committed or
- * not; Atomix goes by what any leader tells beside the log, of whatever term, and keeps it only
- * once it is committed, so that a member that restarts in between counts by the old one; and it
- * never goes back to an older one, though a new leader may not have the change in its log. On the
- * server's thread.
+ * Makes the server use the latest Raft configuration in its log, whether committed or not (Raft
+ * paper, section 6). Atomix deviates in three ways. It accepts a configure request from a leader of
+ * any term. It persists a configuration only after the commit, so a restart can revert it. It never
+ * rolls back a change that a new leader's log lacks. Runs on the Raft thread.
  */
 final class Configurations {
   private static final Logger log = LoggerFactory.getLogger(Configurations.class);
@@ -58,7 +57,9 @@ final class Configurations {
     return context.getCluster().getConfiguration() != null;
   }
 
-  /** All members of a configuration file, voting: nobody has to be asked, nobody has to join. */
+  /**
+   * Returns the Raft configuration for a new cluster, in which all configured members are voters.
+   */
   Configuration first() {
     Instant now = Instant.now();
     Set<RaftMember> members =
@@ -74,8 +75,8 @@ final class Configurations {
   }
 
   /**
-   * The leader of this term goes by an older one: its log, and with it ours, has no newer change.
-   * Atomix would ignore it.
+   * Rolls back to the current leader's configuration if that is older than the local one, because
+   * the leader's log lacks the newer change. Atomix would ignore the older configuration.
    */
   void goBackTo(ConfigureRequest request) {
     Configuration now = context.getCluster().getConfiguration();
@@ -96,7 +97,7 @@ final class Configurations {
         new Configuration(request.index(), request.term(), request.timestamp(), request.members()));
   }
 
-  /** The configurations among entries that were just appended. */
+  /** Adopts the Raft configurations among the entries that were just appended. */
   void takeUp(AppendRequest request) {
     long index = request.prevLogIndex();
     for (RaftLogEntry entry : request.entries()) {
@@ -111,7 +112,7 @@ final class Configurations {
     return entries.stream().anyMatch(ConfigurationEntry.class::isInstance);
   }
 
-  /** Keeps the present one on the disk, unless it is there. */
+  /** Writes the current Raft configuration to disk, unless it is already stored. */
   void keep() {
     Configuration now = context.getCluster().getConfiguration();
     if (now == null || now.index() == keptIndex) {
@@ -129,8 +130,9 @@ final class Configurations {
   }
 
   /**
-   * A follower's log ends before a snapshot that it was sent: it has lost its directory since, and
-   * has to be sent it again, which Atomix would not do.
+   * Makes the leader resend its snapshot if the follower's log ends before a snapshot that was
+   * already sent. Such a follower has lost its data directory, and Atomix would not resend the
+   * snapshot.
    */
   void forgetSnapshots(MemberId member, long lastIndex) {
     RaftMemberContext state = context.getCluster().getMemberState(member);

@@ -4,14 +4,17 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The probes that got through in one direction between two members. Times are those of {@link
- * System#nanoTime}. Not thread-safe.
+ * Tracks the successful probes in one direction between two members. Times are {@link
+ * System#nanoTime} values. Not thread-safe.
  */
 final class Contacts {
-  /** A direction counts as working for this long after a probe got through. */
+  /** One direction of a link counts as working for this long after a successful probe. */
   private static final long CURRENT_NANOS = Duration.ofMillis(1500).toNanos();
 
-  /** After a partition heals, one direction can need two connection attempts of a second each. */
+  /**
+   * How long only one direction must work before the link is reported as one-way. After a partition
+   * heals, a direction can need two connection attempts of a second each.
+   */
   private static final long ONE_WAY_NANOS = Duration.ofMillis(2500).toNanos();
 
   private boolean any;
@@ -30,12 +33,15 @@ final class Contacts {
     return any && now - last <= CURRENT_NANOS;
   }
 
-  /** Returns the time since the last probe got through, or null if none ever did. */
+  /** Returns the time since the last successful probe, or null if no probe has succeeded. */
   @Nullable Duration sinceLast(long now) {
     return any ? Duration.ofNanos(now - last) : null;
   }
 
-  /** Whether this direction has kept working for a while in which the opposite one has not. */
+  /**
+   * Returns whether probes have succeeded in this direction, but not in the opposite one, for at
+   * least {@link #ONE_WAY_NANOS}.
+   */
   boolean worksWithout(Contacts opposite, long now) {
     return isCurrent(now)
         && last - unbrokenSince >= ONE_WAY_NANOS

@@ -27,11 +27,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One Raft server of Atomix, put together below its public entrance: that one waits for other
- * members, polls for joining, and cannot be stopped before it has found them.
+ * An Atomix Raft server, assembled from Atomix's internal classes. The public builder is
+ * unsuitable, because its server waits for other members at startup and cannot be stopped until it
+ * has found them.
  *
- * <p>The server has a thread of its own on which all of its state lives; {@link #view()} is a
- * snapshot taken there.
+ * <p>All server state is confined to the Raft thread. {@link #view()} returns an immutable copy for
+ * other threads.
  */
 final class Embedding {
   private static final Logger log = LoggerFactory.getLogger(Embedding.class);
@@ -58,18 +59,18 @@ final class Embedding {
   private volatile long observedNanos;
   private volatile long askedToLeadNanos = System.nanoTime() - TAKEOVER_MEMORY.toNanos();
 
-  /** Of the server's thread. */
+  /** Accessed only on the Raft thread. */
   private boolean closed;
 
   private @Nullable Scheduled observer;
 
   /**
-   * What an embedding works with.
+   * The collaborators of the Raft server.
    *
-   * @param heard is told who answers
-   * @param inReach whether a member answers beside the log
-   * @param line commits operations of this member
-   * @param onView hears each change of the view, on the server's thread
+   * @param heard records the last Raft contact with each member
+   * @param inReach whether a member responds to probes, which bypass the Raft log
+   * @param line proposes an operation from this member
+   * @param onView called on the Raft thread when the role, leader or term changes
    */
   record Surroundings(
       Transport transport,
@@ -84,9 +85,9 @@ final class Embedding {
       Consumer<View> onView) {}
 
   /**
-   * Opens the files; nothing is sent yet, and no member needs to be in reach.
+   * Opens the log files without contacting any other member.
    *
-   * @throws RuntimeException as Atomix does, for files that it cannot read
+   * @throws RuntimeException if Atomix cannot read the files
    */
   Embedding(LogConfig config, AtomixTuning tuning, Surroundings around) {
     LogFiles files = new LogFiles(config);
@@ -101,7 +102,9 @@ final class Embedding {
             new RaftServerCommunicator(
                 LogFiles.PREFIX,
                 WireFormat.serializer(),
-                new RaftMessaging(around.transport(), RequestTimeout.forElectionTimeout(config.electionTimeout()))),
+                new RaftMessaging(
+                    around.transport(),
+                    RequestTimeout.forElectionTimeout(config.electionTimeout()))),
             around.local(),
             around.heard(),
             around.guards().syncer());
@@ -117,7 +120,10 @@ final class Embedding {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             around.ledgers().votes(),
             around.guards());
-    OwnFiles.close(config.directory()); // what Atomix has made there is open to others
+    OwnFiles.close(
+        config
+            .directory()); // Atomix creates its files with permissions that let other users read
+                           // them.
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
     context.setSessionTimeout(tuning.sessionTimeout());
@@ -165,13 +171,17 @@ final class Embedding {
             .add("record acknowledged entries", this::note);
   }
 
-  /** Looks after itself from here on; takes part if it has a place in its cluster. */
+  /**
+   * Starts the periodic tasks. If this member has already joined a cluster, it also starts taking
+   * part in Raft.
+   */
   void start(Duration timeout) throws TimeoutException {
     context.addRoleChangeListener(role -> observe());
     context.getCluster().addLeaderElectionListener(member -> observe());
     thread.run(
         () -> {
-          // Whatever became of Atomix' own file: no promise is broken in an old term.
+          // Restore the latest term in which this member voted or acknowledged entries, even if
+          // Atomix's metadata file was lost (Raft paper, Figure 2).
           context.setTerm(ledgers.term());
           observedNanos = System.nanoTime();
           began = true;
@@ -184,26 +194,26 @@ final class Embedding {
         timeout);
   }
 
-  /** This member's place in its cluster. */
   Place place() {
     return place;
   }
 
-  /** The judge of changes; to be asked {@link #onServer}. */
+  /**
+   * Returns the validator for membership changes, which must be called through {@link #onServer}.
+   */
   MemberChanges changes() {
     return changes;
   }
 
-  /** Commits a change of the members. */
+  /** Proposes a membership change, and completes when the change is committed. */
   CompletableFuture<Void> propose(RosterChange change) {
     return reconfiguration.propose(change);
   }
 
   /**
-   * Reads the log on the server's thread, where nobody closes its files meanwhile.
+   * Runs a task that reads the log on the Raft thread, where no segment can be closed concurrently.
    *
-   * @return what the task came to; or fails with {@link LogUnavailableException} when the files are
-   *     closed
+   * @return the task's result; fails with {@link LogUnavailableException} if the log is closed
    */
   <T> CompletableFuture<T> onLog(Function<RaftLog, T> task) {
     return standing
@@ -217,7 +227,7 @@ final class Embedding {
                                 new LogUnavailableException("the Raft log is closed"))));
   }
 
-  /** Runs a task on the server's thread; empty if it comes to null. */
+  /** Runs a task on the Raft thread. A null result becomes an empty optional. */
   <T> CompletableFuture<Optional<T>> onServer(Supplier<@Nullable T> task) {
     return standing.onServer(() -> Optional.ofNullable(task.get()));
   }
@@ -243,7 +253,10 @@ final class Embedding {
     return view;
   }
 
-  /** Since when the server's thread was not seen at work. */
+  /**
+   * Returns the time since the Raft thread last refreshed the server's state, or zero if the server
+   * is not running.
+   */
   Duration stalled() {
     return began ? Duration.ofNanos(System.nanoTime() - observedNanos) : Duration.ZERO;
   }
@@ -252,17 +265,22 @@ final class Embedding {
     return context.getCommitIndex();
   }
 
-  /** See {@link ServerView#appliedIndex}. */
+  /**
+   * Returns the log index up to which the replicated state is complete, see {@link
+   * ServerView#appliedIndex}.
+   */
   long appliedIndex(long tableIndex) {
     return server.appliedIndex(tableIndex);
   }
 
-  /** Names of the members that vote. */
+  /** Returns the names of the voting members. */
   List<String> voters() {
     return server.voters();
   }
 
-  /** Takes the leader's place; see {@link LeadershipTakeover}. */
+  /**
+   * Asks the current leader to step down and stands for election, see {@link LeadershipTakeover}.
+   */
   CompletableFuture<Void> lead() {
     askedToLeadNanos = System.nanoTime();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
@@ -271,17 +289,22 @@ final class Embedding {
             new IllegalStateException("this member is not a voter yet"));
   }
 
-  /** Returns whether {@link #lead} was called recently enough to explain an election. */
+  /**
+   * Returns whether {@link #lead} was called recently enough to have caused the latest election.
+   */
   boolean wasAskedToLead() {
     return System.nanoTime() - askedToLeadNanos < TAKEOVER_MEMORY.toNanos();
   }
 
-  /** Takes a snapshot now; see {@link SnapshotTaker#now}. */
+  /** Requests a snapshot regardless of the log's size, see {@link SnapshotTaker#now}. */
   CompletableFuture<Void> snapshot(Runnable nudge) {
     return snapshots.now(nudge);
   }
 
-  /** Stops and closes the files; what cannot be ended in order is logged, and all else is. */
+  /**
+   * Stops the server and closes its files. A failed shutdown step is logged, and the remaining
+   * steps still run.
+   */
   void stop(Duration timeout) {
     Ending ending = new Ending("the Raft server of " + name);
     onItsThread(
@@ -295,7 +318,7 @@ final class Embedding {
     ending.step("the cluster view", () -> onView.accept(view)).done();
   }
 
-  /** Stops at once: no role is left in good order. */
+  /** Closes the files immediately, without an orderly transition to the inactive Raft role. */
   void abort(Duration timeout) {
     Ending ending = new Ending("the Raft server of " + name);
     onItsThread(ending, () -> closeFiles(ending), timeout);
@@ -323,7 +346,10 @@ final class Embedding {
     }
   }
 
-  /** On the server's thread, because closing unmaps files that nobody may read meanwhile. */
+  /**
+   * Must run on the Raft thread, because closing unmaps the log segments and a concurrent read
+   * would crash the process.
+   */
   private void closeFiles(Ending ending) {
     closed = true;
     ending

@@ -5,9 +5,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The end of something that has many parts, in order: each step is taken, whatever those before it
- * threw, so that one part that fails does not leave threads, ports and locks of the others behind.
- * Thread-safe.
+ * Runs shutdown steps in order and continues after a failed step, so that one failure cannot leak
+ * threads, ports or locks. Thread-safe.
  */
 final class Ending {
   private static final Logger log = LoggerFactory.getLogger(Ending.class);
@@ -16,16 +15,16 @@ final class Ending {
   private @Nullable Throwable first;
 
   /**
-   * @param what ends, for the log
+   * @param what the name of the component that is shut down, for log messages
    */
   Ending(String what) {
     this.what = what;
   }
 
   /**
-   * Takes a step; what it throws is kept for {@link #done}.
+   * Runs one shutdown step. Any exception is saved for {@link #done}.
    *
-   * @param part that it ends
+   * @param part the name of the resource that the step closes
    */
   Ending step(String part, Runnable step) {
     try {
@@ -45,9 +44,9 @@ final class Ending {
   }
 
   /**
-   * Says what was thrown.
+   * Logs the failures of the shutdown steps.
    *
-   * @return the first of it, with the others suppressed; null if there was nothing
+   * @return the first failure with the others as suppressed exceptions, or null if no step failed
    */
   synchronized @Nullable Throwable done() {
     if (first != null) {

@@ -8,16 +8,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Reads what {@link FieldWriter} wrote, in the same order. Takes no memory for what is not there:
- * whatever is wrong with the bytes is an {@link IllegalArgumentException} that names it.
+ * Reads the fields that {@link FieldWriter} wrote. Each length is checked before memory is
+ * allocated. Malformed input causes an {@link IllegalArgumentException} that describes the error.
  */
 final class FieldReader {
   private final String what;
   private final ByteBuffer from;
 
   /**
-   * @param what is read, for errors: {@code a roster}
-   * @param most how many bytes it can have
+   * @param what the name of the message for error texts, such as {@code the member list}
+   * @param most the maximum valid message size in bytes
    */
   FieldReader(String what, byte[] bytes, int most) {
     this.what = what;
@@ -27,7 +27,7 @@ final class FieldReader {
     }
   }
 
-  /** Reads a byte that has to be this. */
+  /** Reads the version byte, and throws if it is not the expected version. */
   FieldReader version(int known) {
     int version = u8();
     if (version != known) {
@@ -52,7 +52,7 @@ final class FieldReader {
     return next(Long.BYTES).getLong();
   }
 
-  /** Reads which of them it is. */
+  /** Reads a one-byte ordinal, and returns the array element at that position. */
   <T> T oneOf(T[] all) {
     int which = u8();
     if (which >= all.length) {
@@ -69,7 +69,7 @@ final class FieldReader {
     return bytes;
   }
 
-  /** All that is left. */
+  /** Reads all remaining bytes. */
   byte[] rest() {
     return bytes(from.remaining());
   }
@@ -98,7 +98,7 @@ final class FieldReader {
     return members;
   }
 
-  /** Demands that nothing is left. */
+  /** Throws if any unread bytes remain. */
   void end() {
     if (from.hasRemaining()) {
       throw wrong("has " + from.remaining() + " unexpected trailing bytes");

@@ -7,9 +7,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.SortedMap;
 
 /**
- * Writes our own small messages and entries: fields one after the other, big-endian, as {@link
- * FieldReader} reads them. Members of two releases read each other's: what is written changes by a
- * new version alone.
+ * Writes the big-endian fields of ssyncd's own small messages and log entries, for {@link
+ * FieldReader}. Different releases exchange these messages, so any format change needs a new
+ * version number.
  */
 final class FieldWriter {
   private final ByteArrayOutputStream to = new ByteArrayOutputStream();
@@ -31,13 +31,13 @@ final class FieldWriter {
     return bytes(ByteBuffer.allocate(Long.BYTES).putLong(value).array());
   }
 
-  /** Without their number. */
+  /** Writes the bytes without a length prefix. */
   FieldWriter bytes(byte[] value) {
     to.writeBytes(value);
     return this;
   }
 
-  /** In UTF-8, behind a byte that counts them. */
+  /** Writes a name as UTF-8 with a one-byte length prefix. */
   FieldWriter name(String value) {
     byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > 255) {
@@ -47,12 +47,12 @@ final class FieldWriter {
     return u8(bytes.length).bytes(bytes);
   }
 
-  /** {@code name | host | port u16 | witness u8}. */
+  /** Writes a member as {@code name | host | port u16 | witness u8}. */
   FieldWriter member(String name, MemberAddress at) {
     return name(name).name(at.host()).u16(at.port()).flag(at.witness());
   }
 
-  /** Behind a byte that counts them. */
+  /** Writes a one-byte member count, followed by the members. */
   FieldWriter members(SortedMap<String, MemberAddress> members) {
     u8(members.size());
     members.forEach(this::member);

@@ -17,13 +17,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hears who introduces itself to a cluster whose members no file names. The first to come to a
- * cluster of one is taken in, and that is kept beside the log: nobody is after that, though it were
- * taken out again, but by an operator. Who is a member already, which its address tells, hears what
- * it needs to begin anew.
+ * Handles join requests in pair mode. The first host that asks to join a single-member cluster is
+ * added automatically. That is recorded on disk, so only an operator can add later hosts, even if
+ * the first one is removed. A host whose address already belongs to a member receives the data that
+ * it needs to rejoin.
  *
- * <p>A member that listened on all addresses, for it did not know who would come, is from then on
- * known by the address that the other came to. Thread-safe.
+ * <p>If this member listens on a wildcard address, its entry in the member list changes to the
+ * local address at which the request arrived. Thread-safe.
  */
 final class FirstComer implements Introductions {
   private static final Logger log = LoggerFactory.getLogger(FirstComer.class);
@@ -39,7 +39,7 @@ final class FirstComer implements Introductions {
   private boolean busy;
 
   /**
-   * @param change commits a change of the members
+   * @param change proposes a membership change, and completes when it is committed
    */
   FirstComer(
       LogConfig config,
@@ -51,7 +51,7 @@ final class FirstComer implements Introductions {
     this.first = file(config);
   }
 
-  /** Says who came first. */
+  /** Returns the file that stores the name of the automatically added host. */
   static SmallFile file(LogConfig config) {
     return new SmallFile(config.directory(), "first-comer", 255);
   }
@@ -64,7 +64,8 @@ final class FirstComer implements Introductions {
 
   private synchronized Introduced answer(Introduction who, InetAddress at) {
     if (!ADDRESS.matcher(who.address().host()).matches() || isAnywhere(who.address())) {
-      // Every member would look such a name up, or find itself.
+      // Reject host names, which every member would have to resolve, and wildcard addresses, at
+      // which each member would reach itself.
       throw new IllegalArgumentException("the join request does not contain a usable address");
     }
     SortedMap<String, MemberAddress> members = membership.roster().members();
@@ -146,7 +147,10 @@ final class FirstComer implements Introductions {
     }
   }
 
-  /** Others have to find this member: all addresses are none. */
+  /**
+   * Replaces this member's wildcard address in the member list with a concrete address, so that
+   * other members can connect to it.
+   */
   private CompletableFuture<Void> knownHere(InetAddress at) {
     MemberAddress here = membership.roster().members().get(config.member());
     if (here == null || !isAnywhere(here)) {
@@ -170,7 +174,7 @@ final class FirstComer implements Introductions {
         .orElse(null);
   }
 
-  /** Hosts may be called alike. */
+  /** Returns the requested member name, with a numeric suffix if that name is already in use. */
   private static String freeName(SortedMap<String, MemberAddress> members, String wish) {
     String stem = wish.length() > MAX_STEM ? wish.substring(0, MAX_STEM) : wish;
     String name = wish;

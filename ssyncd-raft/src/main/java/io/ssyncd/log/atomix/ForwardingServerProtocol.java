@@ -43,8 +43,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * A server protocol that hands every call on. Guards extend it and override the calls that they
- * watch; nothing here decides anything.
+ * A Raft server protocol that forwards every call to a delegate. Subclasses override the calls that
+ * they intercept.
  */
 class ForwardingServerProtocol implements RaftServerProtocol {
   private final RaftServerProtocol to;

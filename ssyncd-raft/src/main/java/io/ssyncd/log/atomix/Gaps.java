@@ -7,13 +7,13 @@ import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import java.util.List;
 
 /**
- * Lets no member apply entries without those before them. A leader that has dropped the beginning
- * of its log sends the rest as if the member had the snapshot before it. If the member has lost
- * that one, or has not applied what it held of the beginning, Atomix' follower drops what it has
- * and takes the rest for the whole: its table differs for ever, and nobody is told.
+ * Prevents a follower from applying entries while it lacks earlier ones (Raft paper, section 5.3).
+ * A leader with a compacted log sends its remaining entries on the assumption that the follower has
+ * the preceding snapshot. If the follower lacks that state, Atomix accepts the entries anyway, and
+ * the follower silently diverges.
  *
- * <p>Here such a member takes the append for a sign of life alone, and answers that it has nothing;
- * a leader that hears this sends its snapshot again. Thread-safe.
+ * <p>With this guard, the follower treats such an append as a heartbeat and reports an empty log.
+ * The leader then resends its snapshot. Thread-safe.
  */
 final class Gaps {
   private final RaftContext server;
@@ -22,9 +22,9 @@ final class Gaps {
     this.server = server;
   }
 
-  /** Whether this member lacks entries that an append takes for granted. */
+  /** Returns whether this member lacks entries that precede the entries in the append request. */
   boolean before(AppendRequest request) {
-    // A term of 0 says that the leader's log begins after that index.
+    // A previous term of 0 means that the leader's log starts right after the previous index.
     if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
       return false;
     }
@@ -33,7 +33,7 @@ final class Gaps {
     return held < request.prevLogIndex();
   }
 
-  /** The same sign of life, with nothing that touches the log. */
+  /** Converts an append request into a plain heartbeat that cannot change the log. */
   static AppendRequest withoutEntries(AppendRequest request) {
     return AppendRequest.builder()
         .withTerm(request.term())
@@ -45,7 +45,10 @@ final class Gaps {
         .build();
   }
 
-  /** The answer of a member that has nothing; one that refuses anyway is left as it is. */
+  /**
+   * Converts a successful append response into a rejection that reports an empty log. A failed
+   * response is returned unchanged.
+   */
   static AppendResponse nothing(AppendResponse answer) {
     return answer.succeeded()
         ? AppendResponse.builder()

@@ -10,11 +10,12 @@ import java.io.IOException;
 import java.util.function.LongSupplier;
 
 /**
- * What every entry passes on its way into the log, and every cut. Says what has to be synced, keeps
- * the {@link Runway} clear, and lowers the ledger of what was acknowledged before anything of it is
- * cut off. Only a leader's append cuts: it is of a newer term than what it cuts.
+ * Intercepts every append to and truncation of the Raft log. It marks the log as needing a sync,
+ * and keeps space allocated through {@link Runway}. Before a truncation it lowers the stored
+ * acknowledged index. Only an append from a leader of a newer term truncates the log (Raft paper,
+ * section 5.3).
  *
- * <p>On the server's thread.
+ * <p>Runs on the Raft thread.
  */
 final class GuardedLogWriter extends RaftLogWriter {
   private final RaftLogWriter to;
@@ -28,11 +29,11 @@ final class GuardedLogWriter extends RaftLogWriter {
   private final Halt halt;
 
   /**
-   * What an entry passes.
+   * The components that take part in each log write.
    *
-   * @param end follows the log
-   * @param ledger is lowered
-   * @param syncer hears that something was written
+   * @param end tracks the last entry of the log
+   * @param ledger stores the acknowledged index, which is lowered before a truncation
+   * @param syncer is notified of every write
    */
   record Guards(
       Runway runway,
@@ -43,9 +44,9 @@ final class GuardedLogWriter extends RaftLogWriter {
       Halt halt) {}
 
   /**
-   * @param reader with which the roles look at the log
-   * @param committed the last index that is committed: nothing up to it is ever cut
-   * @throws IOException if the log's end cannot be found
+   * @param reader the log reader that Atomix's Raft roles share
+   * @param committed supplies the commit index, up to which the log is never truncated
+   * @throws IOException if the end of the log cannot be determined
    */
   GuardedLogWriter(RaftLogWriter to, RaftLogReader reader, LongSupplier committed, Guards guards)
       throws IOException {
@@ -83,10 +84,10 @@ final class GuardedLogWriter extends RaftLogWriter {
       appended = to.append(entry);
     } catch (StorageException.TooLarge e) {
       counters.tooLarge.increment();
-      throw e; // one entry's matter
+      throw e; // An oversized entry fails only its own proposal, so the member does not halt.
     } catch (StorageException | InternalError e) {
-      // No space for a new file, or within a mapped one: SIGBUS, as the virtual machine tells it.
-      // Atomix would lead on, take snapshots of its own, and answer nobody.
+      // The disk is probably full; the JVM reports SIGBUS in a mapped file as an InternalError.
+      // Halt, because Atomix would remain the leader without responding to any request.
       throw halt.now("cannot write to the Raft log, probably because the disk is full: " + e, e);
     }
     end.reached(entry.term(), appended.index());
@@ -104,7 +105,8 @@ final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < to.getLastIndex()) {
       if (index < committed.getAsLong()) {
-        // Atomix would say so as well, but only after the ledger was lowered.
+        // Atomix checks this too, but only after the stored acknowledged index would have been
+        // lowered.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -117,18 +119,18 @@ final class GuardedLogWriter extends RaftLogWriter {
   }
 
   /**
-   * A leader that sends its log from the log's first entry on has Atomix drop all there is here.
-   * What is committed is the same in both, and is kept; what the leader sends may follow it. After
-   * a drop the roles' reader may be in a file that is closed, see {@link OpenReaders}; the reader
-   * of what is applied is further back than that, and is moved by Atomix.
+   * Discards the local log and restarts it at the given index, unless all entries before that index
+   * are present and committed. Atomix calls this when the leader sends entries from the start of
+   * its own log. The shared log reader is reset too, because its segment may have been closed, see
+   * {@link OpenReaders}. Atomix itself moves the state machine's reader.
    */
   @Override
   public void reset(long index) {
     if (index - 1 <= committed.getAsLong() && index - 1 <= to.getLastIndex()) {
       return;
     }
-    // The files go first, and nobody knows what the disk holds until the next sync: the snapshot
-    // before the index, on which all who vote and stand go as well, see Standing.
+    // Lower the acknowledged index to 0, because Atomix deletes the segments and the disk's content
+    // is unknown until the next sync. Meanwhile, the snapshot's index guards votes and candidacy.
     cut(0);
     to.reset(index);
     reader.reset(index);
@@ -137,8 +139,9 @@ final class GuardedLogWriter extends RaftLogWriter {
   }
 
   /**
-   * What was cut off is gone for good before anything is written over it: the disk may write the
-   * parts of a file in any order, and what is written now may end where an old entry begins.
+   * Zeroes any stale bytes after the end of the log, and syncs before new entries overwrite them.
+   * The disk may reorder writes, so a crash could otherwise leave a truncated entry that appears to
+   * follow a new one.
    */
   private void restart() throws IOException {
     if (runway.restart()) {

@@ -37,16 +37,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches what a server says and hears: keeps its handlers for {@link LocalServer}, notes who was
- * heard, lets nobody join or vote or take over who may not, lets nothing count before it is on the
- * disk, and keeps {@link Gaps} out of the log.
+ * Intercepts all Raft messages to enforce rules that Atomix does not. It blocks ineligible votes,
+ * joins and leadership transfers, prevents log gaps through {@link Gaps}, and records the last
+ * contact with each member. It also registers the server's handlers with {@link LocalServer}.
  *
- * <p>A follower syncs before it answers. A leader counts itself among those that hold an entry
- * without being asked, so it syncs before it hears the answers of others. Empty appends are no
- * exception: their answer says that the follower holds all before them.
+ * <p>An entry counts towards a quorum only once it is on disk (Raft paper, Figure 2). A follower
+ * therefore syncs before it responds. A leader always counts its own copy, so it syncs before it
+ * processes a follower's response. This also applies to empty appends, because their responses
+ * acknowledge all earlier entries.
  */
 final class GuardedProtocol extends ForwardingServerProtocol {
-  /** Members are changed by {@link Reconfiguration}, not by whoever asks. */
+  /**
+   * The error message for a remote Atomix membership request. Only {@link Reconfiguration} may
+   * change the Raft configuration.
+   */
   private static final String OPERATOR =
       "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
           + " `ssyncdctl member remove`";
@@ -65,12 +69,18 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     this.heard = heard;
   }
 
-  /** Whose standing in its cluster decides what is said and heard; until then nothing is. */
+  /**
+   * Supplies the object that decides which Raft messages are allowed. Guarded requests fail until
+   * this is called.
+   */
   void serve(Standing whose) {
     standing = whose;
   }
 
-  /** Called on the server's thread, as all that it sends. */
+  /**
+   * Sends an append request, and delays the response until the leader's own log is synced. Atomix
+   * calls this on the Raft thread.
+   */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
     standing().news().told(member, request.commitIndex());
@@ -79,7 +89,8 @@ final class GuardedProtocol extends ForwardingServerProtocol {
         super.append(member, request)
             .whenComplete(
                 (answer, error) -> {
-                  // An answer of a newer term deposes us: it does not count as following us.
+                  // A response with a newer term deposes this leader, so it must not count as
+                  // contact with a follower.
                   if (error == null && ok(answer) && answer.term() == request.term()) {
                     heard.hear(member.id());
                   }
@@ -89,7 +100,10 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     return standing().late().withheld(member, answered);
   }
 
-  /** Sends an append whose answer counts for nothing, and so needs no guard. */
+  /**
+   * Sends an append request whose response Atomix never sees. The response cannot affect commits,
+   * so no sync is needed.
+   */
   CompletableFuture<AppendResponse> tell(MemberId member, AppendRequest request) {
     return super.append(member, request);
   }
@@ -161,11 +175,11 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     return handler.apply(known == 0 ? request : Overlap.without(request, known));
   }
 
-  /** A member that has no place in a cluster yet hears nothing of Raft. */
+  /** Wraps a request handler so that it fails while this member has not joined a cluster. */
   private <Q, A> Function<Q, CompletableFuture<A>> member(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
-      // The port is open before the log is.
+      // The field can still be null, because the port accepts requests before the Raft log is open.
       Standing now = standing;
       return now != null && now.inPlace()
           ? handler.apply(request)
@@ -339,7 +353,10 @@ final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerCommandHandler(guarded);
   }
 
-  /** The only voter hears nobody's answer before it counts an entry. */
+  /**
+   * Delays the response until the log is synced if this member is the only voter. A sole voter
+   * commits without append responses, which normally trigger the sync.
+   */
   private CompletableFuture<CommandResponse> keptAlone(CommandResponse answer) {
     if (!standing().votesAlone()) {
       return CompletableFuture.completedFuture(answer);

@@ -8,10 +8,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The emergency stop of one member. Atomix logs an exception of the state machine and goes on as if
- * the call had returned: a failed backup becomes an empty snapshot that replaces the table on every
- * member, a failed apply lets one member's table differ. So the first failure stops the member for
- * good, and an {@link Error}, which Atomix does not catch, leaves the call.
+ * Stops the local member permanently at the first fatal error. Atomix only logs an exception from
+ * the state machine and continues. A failed snapshot would then be stored as an empty one and
+ * spread to all members, and a failed apply would make this member diverge. Callers therefore throw
+ * an {@link Error}, which Atomix does not catch.
  */
 final class Halt {
   private static final Logger log = LoggerFactory.getLogger(Halt.class);
@@ -20,13 +20,13 @@ final class Halt {
   private final Consumer<String> onHalt;
 
   /**
-   * @param onHalt told the reason, once, on a thread of its own
+   * @param onHalt called once with the reason, on a dedicated thread
    */
   Halt(Consumer<String> onHalt) {
     this.onHalt = onHalt;
   }
 
-  /** Thrown through Atomix' code; it carries no state. */
+  /** Unwinds Atomix's call stack after a fatal error. It has no stack trace or cause. */
   static final class HaltedError extends Error {
     private static final long serialVersionUID = 1L;
 
@@ -35,13 +35,13 @@ final class Halt {
     }
   }
 
-  /** Why the member halted; null if it did not. */
+  /** Returns why the member halted, or null if it has not halted. */
   @Nullable String reason() {
     return reason.get();
   }
 
   /**
-   * Refuses to go on after a halt.
+   * Prevents further work after a fatal error.
    *
    * @throws HaltedError if the member has halted
    */
@@ -53,9 +53,9 @@ final class Halt {
   }
 
   /**
-   * Halts the member, unless it already has.
+   * Halts the member, unless it has already halted.
    *
-   * @return what the caller must throw
+   * @return the error that the caller must throw
    */
   HaltedError now(String why, Throwable cause) {
     if (reason.compareAndSet(null, why)) {

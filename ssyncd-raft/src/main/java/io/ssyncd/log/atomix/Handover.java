@@ -8,9 +8,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A leader that is asked for its place waits until the heir holds what it holds. Atomix' leader
- * waits for a majority only, and steps down for a member that lacks its newest entry; whoever holds
- * it does not vote for that one, and the place goes to somebody else, or to nobody for a while.
+ * Delays a leadership transfer until the successor has the leader's complete log (Ongaro's
+ * dissertation, section 3.10). Atomix waits only for a majority. A successor that lacks the latest
+ * entry could then lose the election (Raft paper, section 5.4.1), leaving a different leader or
+ * none.
  */
 final class Handover {
   private static final Duration POLL = Duration.ofMillis(10);
@@ -22,16 +23,18 @@ final class Handover {
   }
 
   /**
-   * How long a leader waits for its heir: less than the heir waits for the answer, see {@link
-   * Embedding#requestTimeout}, or the leader would step down for one that has given up.
+   * Returns how long the leader waits for its successor to catch up. This is shorter than the
+   * successor's {@link Embedding#requestTimeout}, so that the leader never steps down for a
+   * successor that has given up.
    */
   static Duration patience(Duration electionTimeout) {
     return RequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
   }
 
   /**
-   * True once a member is known to hold all that this leader held when it was asked, or at once if
-   * this one does not lead; false if that takes too long. From any thread.
+   * Completes with true once the successor has all entries that the leader had at this call, or
+   * immediately if this member is not the leader. Completes with false after a timeout. May be
+   * called from any thread.
    */
   CompletableFuture<Boolean> mayGoTo(MemberId heir) {
     CompletableFuture<Boolean> may = new CompletableFuture<>();

@@ -7,9 +7,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * When each member was last heard in a leader's traffic: what it answered, in the term in which it
- * was asked, and what it sent as leader; and when anything was committed last. By the monotonic
- * clock. Thread-safe.
+ * Tracks the monotonic time of the last Raft contact with each member, and of the last commit. A
+ * contact is a request from the leader, or a follower's response in the same term as the request.
+ * Thread-safe.
  */
 final class HeardTimes {
   private final Map<String, Long> heard = new ConcurrentHashMap<>();
@@ -23,7 +23,7 @@ final class HeardTimes {
     this(System::nanoTime);
   }
 
-  /** With a clock that a test moves. */
+  /** Creates a tracker with an injectable clock for tests. */
   HeardTimes(LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
   }
@@ -37,7 +37,10 @@ final class HeardTimes {
     return at != null && nanoTime.getAsLong() - at <= time.toNanos();
   }
 
-  /** Whether a majority of the voters was heard within a time, a member itself always. */
+  /**
+   * Returns whether this member had contact with a majority of the voters within the given time.
+   * This member itself always counts.
+   */
   boolean majorityWithin(List<String> voters, String self, Duration time) {
     long heardOf =
         voters.stream().filter(voter -> voter.equals(self) || within(voter, time)).count();
@@ -45,10 +48,10 @@ final class HeardTimes {
   }
 
   /**
-   * The leader of a term says that all up to an index is committed.
+   * Records the commit index reported by the leader of a term.
    *
-   * @param ofTerm whether that is known to hold an entry of the term: a member that was away need
-   *     not wait for the next one
+   * @param ofTerm whether an entry of that term is known to be committed; a reconnected member can
+   *     then report a quorum without waiting for the next commit
    */
   synchronized void committed(long itsTerm, long index, boolean ofTerm) {
     boolean first = itsTerm > term;
@@ -70,8 +73,9 @@ final class HeardTimes {
   }
 
   /**
-   * Whether the leader of a term committed anything within a time. That members answer it does not
-   * say so. Where nobody proposes anything the members' sessions are kept alive through the log.
+   * Returns whether the leader of the given term committed an entry within the given time.
+   * Heartbeat responses alone do not prove such progress. An idle cluster still commits the
+   * keep-alive entries of the Raft client sessions.
    */
   synchronized boolean committedWithin(long itsTerm, Duration time) {
     return commits && itsTerm == term && nanoTime.getAsLong() - committedAt <= time.toNanos();

@@ -26,12 +26,17 @@ final class IndexedRaftLog extends RaftLog {
   }
 
   private IndexedRaftLog(RaftLog log, SegmentedJournal<RaftLogEntry> journal) {
-    super(journal, false); // Only the inherited writer would use the flag.
+    super(
+        journal,
+        false); // The flushOnCommit argument is irrelevant, because only the inherited writer uses
+                // it and this
+    // class never uses that writer.
     this.log = log;
     this.journal = journal;
   }
 
-  @SuppressWarnings("unchecked") // RaftLog declares the field with this type.
+  @SuppressWarnings(
+      "unchecked") // The cast is safe because RaftLog declares the field with this type.
   private static SegmentedJournal<RaftLogEntry> journalOf(RaftLog log) {
     return (SegmentedJournal<RaftLogEntry>) field(RaftLog.class, "journal", log);
   }
@@ -46,7 +51,7 @@ final class IndexedRaftLog extends RaftLog {
     long segmentStart = journal.getCompactableIndex(index);
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
-      // Atomix makes the same call when a reader moves backwards.
+      // Seek through the segment's index. Atomix makes the same call when a reader moves backwards.
       ((JournalReader<?>) field(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }

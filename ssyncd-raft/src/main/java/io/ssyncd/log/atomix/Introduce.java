@@ -7,17 +7,22 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Optional;
 
-/** How a host without a log, or with an old one, asks a member what becomes of it. */
+/**
+ * The client for join requests. A host with an empty or outdated Raft log uses it to ask a running
+ * member whether it may join.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class Introduce {
   private Introduce() {}
 
   /**
-   * Asks the member that listens at an address. Blocks, for some seconds at most.
+   * Sends a join request, and blocks for at most a few seconds.
    *
-   * @param who who we are
-   * @param to where a member listens
-   * @param key what both have to hold
-   * @throws IOException if it cannot be asked; says why, for an operator
+   * @param who the join request that describes this host
+   * @param to the address of a running member
+   * @param key the shared key that both hosts must have, if any
+   * @throws IOException if the request fails; the message is suitable for an operator
    */
   public static Introduced ask(Introduction who, InetSocketAddress to, Optional<SharedKey> key)
       throws IOException {

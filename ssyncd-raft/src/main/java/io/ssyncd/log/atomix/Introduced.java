@@ -8,14 +8,17 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The answer to an {@link Introduction}. As bytes, big-endian: {@code version u8 = 1 | code u8 |
- * cluster | name | count and the members, as in a {@link Roster} | text length u16, text}.
+ * The response to a join request ({@link Introduction}). The big-endian encoding is {@code version
+ * u8 = 1 | code u8 | cluster | name | member count u8 | members | text length u16 | text}, with
+ * members encoded as in {@link Roster}.
  *
- * @param code what becomes of the asker
- * @param cluster the name of the cluster that was asked
- * @param name what the asker is called in it; without meaning if it is no member
- * @param members all members
- * @param text for people: why not, and what to do
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
+ * @param code the result of the request
+ * @param cluster the responding member's cluster name
+ * @param name the requester's member name, meaningful only if it is a member
+ * @param members all members of the cluster
+ * @param text the reason for a rejection and the remedy, for the operator
  */
 public record Introduced(
     Code code, String cluster, String name, SortedMap<String, MemberAddress> members, String text) {
@@ -23,15 +26,18 @@ public record Introduced(
   private static final int MAX_TEXT_BYTES = 1024;
   private static final int MAX_BYTES = 2 + 2 * 256 + Roster.MAX_BYTES + 2 + MAX_TEXT_BYTES;
 
-  /** What becomes of who introduced itself. */
+  /** The result of a join request. */
   public enum Code {
-    /** It is a member. */
+    /** The requesting host is a member of the cluster. */
     MEMBER,
-    /** Not yet: ask again. */
+    /** The requesting host is being added, and should retry its join request. */
     LATER,
-    /** Not by itself: an operator has to take it in. */
+    /** The requesting host cannot join automatically, so an operator must add it. */
     OPERATOR,
-    /** It holds the data of another cluster: it has to come empty. */
+    /**
+     * The requesting host has data from a different cluster, and can join only with an empty data
+     * directory.
+     */
     OTHER_CLUSTER
   }
 
@@ -54,9 +60,9 @@ public record Introduced(
   }
 
   /**
-   * Reads an answer.
+   * Decodes a join response.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static Introduced decode(byte[] bytes) {
     FieldReader from = new FieldReader("the join response", bytes, MAX_BYTES).version(VERSION);

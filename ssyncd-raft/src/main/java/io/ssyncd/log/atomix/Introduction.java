@@ -4,13 +4,15 @@ import io.ssyncd.log.LogConfig.MemberAddress;
 import java.util.Optional;
 
 /**
- * What somebody says of itself who wants to be a member. As bytes, big-endian: {@code version u8 =
- * 1 | known u8, and if 1 the cluster's name | name | host | port u16 | witness u8}, names in UTF-8
- * behind a byte that counts them.
+ * A join request from a host that wants to become a member. The big-endian encoding is {@code
+ * version u8 = 1 | hasCluster u8 | cluster (if hasCluster is 1) | name | host | port u16 | witness
+ * u8}. Names are UTF-8 with a one-byte length prefix.
  *
- * @param cluster whose data it holds; empty if it holds none
- * @param name what it would like to be called; with a cluster: what it is called there
- * @param address where it listens
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
+ * @param cluster the cluster whose data the host has, or empty if it has no data
+ * @param name the host's member name in that cluster, or otherwise its preferred name
+ * @param address the address on which the host listens
  */
 public record Introduction(Optional<String> cluster, String name, MemberAddress address) {
   private static final byte VERSION = 1;
@@ -23,9 +25,9 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
   }
 
   /**
-   * Reads an introduction.
+   * Decodes a join request.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static Introduction decode(byte[] bytes) {
     FieldReader from = new FieldReader("the join request", bytes, MAX_BYTES).version(VERSION);

@@ -1,15 +1,17 @@
 package io.ssyncd.log.atomix;
 
 /**
- * Where a log ends.
+ * The term and index of the last entry in a Raft log.
  *
- * @param term of the last entry; 0 of an empty log
- * @param index of the last entry
+ * @param term the entry's term, or 0 for an empty log
+ * @param index the entry's index
  */
 record LastEntry(long term, long index) implements Comparable<LastEntry> {
   static final LastEntry EMPTY = new LastEntry(0, 0);
 
-  /** As Raft compares logs when it votes. */
+  /**
+   * Compares by term and then by index, as in the election restriction (Raft paper, section 5.4.1).
+   */
   @Override
   public int compareTo(LastEntry other) {
     int byTerm = Long.compare(term, other.term);

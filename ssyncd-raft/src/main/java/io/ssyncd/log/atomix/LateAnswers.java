@@ -7,11 +7,11 @@ import io.atomix.protocols.raft.storage.log.RaftLogReader;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Keeps from a leader the answers to what it asked before it began to count anew. Atomix counts the
- * appends that are under way to a member; it begins at none when it is elected, and when the member
- * becomes a voter, but counts down for whatever comes back, also for what was under way then: the
- * answer to an earlier term, or that there was none. With a count below none it sends that member
- * nothing for as long as it leads; and a member that lacks entries cannot depose it.
+ * Drops responses to requests that a leader sent before Atomix reset its count of in-flight
+ * appends. Atomix resets that count after an election and when a member becomes a voter, but still
+ * decrements it for older responses and timeouts. Once the count is negative, the leader sends that
+ * member nothing for the rest of its term. The member then lacks entries and cannot win an election
+ * either.
  */
 final class LateAnswers {
   private final RaftContext context;
@@ -21,15 +21,16 @@ final class LateAnswers {
   }
 
   /**
-   * The answer of a member, for whoever asks now; never told once the count has begun anew. On the
-   * server's thread; completed there.
+   * Returns a future that mirrors the response, but never completes if Atomix has reset its
+   * replication state for the member in the meantime. Called and completed on the Raft thread.
    */
   <T> CompletableFuture<T> withheld(MemberId member, CompletableFuture<T> answer) {
     RaftMemberContext state = context.getCluster().getMemberState(member);
     if (state == null) {
       return answer;
     }
-    // With each new count Atomix opens a new reader.
+    // Atomix opens a new log reader whenever it resets a member's replication state, so a changed
+    // reader reveals a reset.
     RaftLogReader count = state.getLogReader();
     CompletableFuture<T> told = new CompletableFuture<>();
     var unused =

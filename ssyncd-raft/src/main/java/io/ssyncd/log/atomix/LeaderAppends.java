@@ -7,8 +7,8 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 
 /**
- * What Atomix' leader does by itself when it is time, and has no public way to be asked for. To be
- * called on the server's thread, while it leads.
+ * Calls the private commit logic of Atomix's leader through reflection. Must be used on the Raft
+ * thread while this member is the leader.
  */
 final class LeaderAppends {
   private final RaftContext context;
@@ -30,13 +30,14 @@ final class LeaderAppends {
     commit.setAccessible(true);
   }
 
-  /** Commits what a majority holds. */
+  /** Commits the entries that a majority has stored. */
   void commit() {
     try {
       commit.invoke(appender.get(role.get(context)));
     } catch (InvocationTargetException e) {
       if (e.getCause() instanceof Error error) {
-        throw error; // A member that has halted says so by one.
+        throw error; // Propagate errors unchanged, because a halted member signals the halt with an
+                     // Error.
       }
       throw new IllegalStateException(e.getCause());
     } catch (IllegalAccessException e) {

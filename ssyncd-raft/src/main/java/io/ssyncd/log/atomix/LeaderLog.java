@@ -8,9 +8,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Logs each new leader, and warns once for each leader that is lost.
  *
- * <p>A vote request does not say whether it belongs to a handover. But an unplanned election needs
- * a pre-vote, which succeeds only after the leader has been silent (see {@link LeaderStickiness}).
- * So a leader that was still in contact when it was replaced has handed over. Thread-safe.
+ * <p>A vote request does not show whether it belongs to a leadership transfer. But an unplanned
+ * election needs a pre-vote, which succeeds only after contact with the leader is lost (see {@link
+ * LeaderStickiness}). A leader that was still in contact when it was replaced has therefore
+ * transferred leadership. Thread-safe.
  */
 final class LeaderLog {
   private static final Logger log = LoggerFactory.getLogger(LeaderLog.class);
@@ -21,7 +22,8 @@ final class LeaderLog {
   private long term;
 
   /**
-   * @param inContact whether a leader was heard recently; for this member, whether a majority was
+   * @param inContact tests whether the named leader was recently in contact; for the local member,
+   *     tests whether a majority was
    */
   LeaderLog(String self, Predicate<String> inContact) {
     this.self = self;

@@ -4,9 +4,9 @@ import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
 
 /**
- * Keeps the server's own log reader near the end of the log while it leads. Only a follower uses
- * that reader, and Atomix moves it forward entry by entry. A former leader would therefore decode
- * its whole term before it accepted an append. Runs on the server's thread.
+ * Keeps the server's own log reader near the end of the log while the server is the leader. Only a
+ * follower uses that reader, and Atomix moves it forward entry by entry. A former leader would
+ * otherwise decode all entries of its term before it accepted an append. Runs on the Raft thread.
  */
 final class LeaderLogReader {
   private static final int MAX_ENTRIES_PER_TICK = 100;

@@ -9,15 +9,16 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Rejects a pre-vote while this follower hears its leader (Ongaro's thesis, sections 4.2.3 and
- * 9.6). Atomix calls a pre-vote a poll, and grants it to any member with an up-to-date log, so a
- * member that merely cannot receive heartbeats would depose a healthy leader.
+ * Rejects a pre-vote while this follower is in contact with its leader (Ongaro's dissertation,
+ * sections 4.2.3 and 9.6). Atomix calls a pre-vote a poll, and grants it to any member with an
+ * up-to-date log. A member that merely cannot receive heartbeats would then depose a healthy
+ * leader.
  *
  * <p>Real votes are not rejected. The target of a leadership transfer skips the pre-vote, and a
- * vote request does not say whether it belongs to a transfer. Rejecting a pre-vote changes no
+ * vote request does not show whether it belongs to a transfer. Rejecting a pre-vote changes no
  * state, so it cannot affect safety.
  *
- * <p>Runs on the server's thread.
+ * <p>Runs on the Raft thread.
  */
 final class LeaderStickiness {
   private final RaftContext context;
@@ -29,9 +30,9 @@ final class LeaderStickiness {
   }
 
   /**
-   * How long a follower stays with a silent leader. The first pre-vote after a crash comes one
-   * election timeout after the candidate's last heartbeat, and this member may have received one
-   * more. The window is shorter by that heartbeat, so that it does not delay a failover.
+   * Returns how long a follower rejects pre-votes after its last contact with the leader. The
+   * window is one heartbeat interval shorter than the election timeout, because this follower may
+   * have received one more heartbeat than the candidate. A longer window would delay a failover.
    */
   static Duration window(Duration electionTimeout, Duration heartbeat) {
     Duration window = electionTimeout.minus(heartbeat);
@@ -39,7 +40,10 @@ final class LeaderStickiness {
     return window.compareTo(least) < 0 ? least : window;
   }
 
-  /** The response that rejects a pre-vote now; empty if Atomix is to decide. */
+  /**
+   * Returns a rejection for a pre-vote if the leader was recently in contact, or empty if Atomix
+   * should decide.
+   */
   Optional<PollResponse> rejection() {
     RaftMember leader = context.getLeader();
     Duration window = window(context.getElectionTimeout(), context.getHeartbeatInterval());

@@ -16,19 +16,17 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member that takes the leader's place: it asks the leader to step down, which the leader does
- * once a majority holds all that it holds, and stands for election at once.
+ * The successor's side of a leadership transfer (Ongaro's dissertation, section 3.10). The
+ * successor asks the leader to step down, and then immediately stands for election.
  *
- * <p>Atomix' own way, {@code anoint}, does not ask if it knows of no leader. But one may have been
- * elected a moment ago and its first entry still be under way: the new term deposes it, and it does
- * not vote for who lacks its entry. A witness on a slow disk that hands leadership on as soon as it
- * has it, and the only member that could take it, did so to each other for ever. So the leader is
- * waited for first. Nor does the news of a leader that is about to step down count as the outcome.
+ * <p>Atomix's {@code anoint} skips the request if it knows of no leader. It can then depose a
+ * leader that was just elected, yet lose the election because it lacks that leader's first entry.
+ * With a slow witness that always transfers leadership, this repeated forever. This class therefore
+ * waits for a leader first, and does not mistake the outgoing leader for the election's result.
  *
- * <p>An entry that the leader wrote at the last moment, a lost connection or somebody else's timer
- * can spoil an attempt; until the time is over another one is made, from the leader of then. Not
- * from one that was elected after the place was handed over, unless it is the one that did so: the
- * others have chosen another heir, and nobody asked this one to depose that.
+ * <p>A late entry, a lost connection or another member's election timer can make an attempt fail,
+ * so attempts are retried until the timeout. Retries stop if a third member is elected after the
+ * leader stepped down.
  */
 final class LeadershipTakeover {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
@@ -38,10 +36,13 @@ final class LeadershipTakeover {
   private final Duration patience;
   private final MemberId self;
 
-  /** Who stepped down for this member; the server's thread alone. */
+  /**
+   * The leader that stepped down for this member, or null if none has yet. Accessed only on the
+   * Raft thread.
+   */
   private @Nullable MemberId former;
 
-  /** Another member has the place; there is nothing more to try. */
+  /** Set when a third member won the election, which stops the retries. */
   private volatile boolean passedOver;
 
   LeadershipTakeover(RaftContext context) {
@@ -49,7 +50,7 @@ final class LeadershipTakeover {
   }
 
   /**
-   * @param patience for how long it tries
+   * @param patience how long the takeover is retried
    */
   LeadershipTakeover(RaftContext context, Duration patience) {
     this.context = context;
@@ -58,10 +59,10 @@ final class LeadershipTakeover {
   }
 
   /**
-   * Done once this member leads. From any thread, once.
+   * Completes when this member is the leader. May be called once, from any thread.
    *
-   * @return fails as the last attempt did: with {@link LogUnavailableException} if no leader shows,
-   *     it does not step down, or another member is elected, or none
+   * @return fails with the last attempt's error, which is {@link LogUnavailableException} if no
+   *     leader is known, the leader does not step down, or this member is not elected
    */
   CompletableFuture<Void> lead() {
     return lead(System.nanoTime() + patience.toNanos());
@@ -114,7 +115,11 @@ final class LeadershipTakeover {
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
       return failed("an election is in progress");
     }
-    context.transition(RaftServer.Role.CANDIDATE); // in a new term, which has no leader yet
+    context.transition(
+        RaftServer.Role
+            .CANDIDATE); // Becoming a candidate starts a new term without a leader, so the next
+                         // known leader is the
+    // election's winner.
     return heard(until).thenComposeAsync(this::elected, context.getThreadContext());
   }
 
@@ -126,7 +131,7 @@ final class LeadershipTakeover {
         known ? "another member was elected" : "no leader was elected before the timeout");
   }
 
-  /** Done with true once a leader is known, with false if none is until then. */
+  /** Completes with true as soon as a leader is known, or with false at the deadline. */
   private CompletableFuture<Boolean> heard(long until) {
     CompletableFuture<Boolean> heard = new CompletableFuture<>();
     Consumer<RaftMember> listener = leader -> heard.complete(true);
@@ -138,7 +143,7 @@ final class LeadershipTakeover {
     return heard.completeOnTimeout(false, until - System.nanoTime(), TimeUnit.NANOSECONDS);
   }
 
-  /** For operators: Atomix' word only where there is no text. */
+  /** Returns the error's message for operators, or Atomix's error type if there is no message. */
   private static String why(RaftError error) {
     return error.message() == null ? String.valueOf(error.type()) : error.message();
   }

@@ -16,13 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands leadership on. In Atomix the member that shall lead asks the leader to step down and stands
- * for election at once; so it is that member that has to be asked.
+ * Initiates a leadership transfer. In Atomix, the successor asks the leader to step down and then
+ * stands for election, so the request goes to the successor.
  */
 final class LeadershipTransfer {
   private static final Logger log = LoggerFactory.getLogger(LeadershipTransfer.class);
 
-  /** The order of names, for those who know none better. */
+  /** The default ranking of successors, which prefers the alphabetically first name. */
   static final Comparator<LogMember> BY_NAME =
       Comparator.comparing(LogMember::name, Comparator.reverseOrder());
 
@@ -36,7 +36,10 @@ final class LeadershipTransfer {
     this.member = member;
   }
 
-  /** Done once that member leads, {@link LogUnavailableException} if it does not in time. */
+  /**
+   * Transfers leadership to the named member. Completes when that member is the leader, or fails
+   * with {@link LogUnavailableException} after the timeout.
+   */
   CompletableFuture<Void> to(String heir, Duration timeout) {
     if (heir.equals(member.embedding.view().leader())) {
       return CompletableFuture.completedFuture(null);
@@ -64,7 +67,7 @@ final class LeadershipTransfer {
                         heir + " did not become leader: " + why(error, timeout), error)));
   }
 
-  /** For operators: not the names of the classes that failed. */
+  /** Describes a failed transfer for operators, without exception class names where possible. */
   private static String why(Throwable error, Duration timeout) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
@@ -85,8 +88,8 @@ final class LeadershipTransfer {
   }
 
   /**
-   * The voters in reach that could lead instead of a member, the best first, witnesses last; see
-   * {@link io.ssyncd.log.ReplicatedLog#preferHeirs}.
+   * Returns the reachable voters that could succeed the given member, best first and witnesses
+   * last. See {@link io.ssyncd.log.ReplicatedLog#preferHeirs}.
    */
   List<String> heirs(String of) {
     return member.members().stream()
@@ -99,7 +102,10 @@ final class LeadershipTransfer {
         .toList();
   }
 
-  /** If this member leads: tries one member in reach after the other. */
+  /**
+   * If this member is the leader, tries each reachable successor in turn until a transfer succeeds
+   * or the timeout expires. Blocks meanwhile.
+   */
   void handOver(Duration timeout) {
     if (member.embedding.view().role() != Role.LEADER) {
       return;
@@ -113,7 +119,10 @@ final class LeadershipTransfer {
     }
   }
 
-  /** True also when there is no use in going on. */
+  /**
+   * Returns true if the caller should try no further successor, because the transfer succeeded or
+   * the thread was interrupted.
+   */
   private boolean tookOver(String heir, Duration timeout) {
     try {
       to(heir, timeout).get(timeout.toMillis() + POLL.toMillis(), TimeUnit.MILLISECONDS);

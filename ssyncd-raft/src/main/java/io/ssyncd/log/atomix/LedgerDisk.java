@@ -5,9 +5,9 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk that notes in the {@link AckLedger} how far the log is on it, after each sync and before
- * anybody hears of it. Cutting the log waits for a sync that runs, so that the ledger is never
- * above the log.
+ * Syncs the log and then records the synced index in the {@link AckLedger}, before any entry is
+ * acknowledged. A truncation waits for a running sync, so that the recorded index never exceeds the
+ * end of the log.
  */
 final class LedgerDisk implements Syncer.Disk {
   private final Syncer.@Nullable Disk disk;
@@ -15,7 +15,7 @@ final class LedgerDisk implements Syncer.Disk {
   private final AckLedger acks;
 
   /**
-   * @param disk null if the operating system's memory is durable enough
+   * @param disk syncs the log segments, or null if fsync is disabled
    */
   LedgerDisk(Syncer.@Nullable Disk disk, LogEnd end, AckLedger acks) {
     this.disk = disk;
@@ -32,14 +32,17 @@ final class LedgerDisk implements Syncer.Disk {
     acks.raise(reached.term(), reached.index(), disk != null);
   }
 
-  /** Notes without a sync how far the log is, if nothing is ever synced: for advice only. */
+  /** Records the end of the log if fsync is disabled. The recorded index is then only advisory. */
   void note() throws IOException {
     if (disk == null) {
       sync();
     }
   }
 
-  /** Notes that the log is cut after an index, or begun anew after it, before it is. */
+  /**
+   * Lowers the recorded acknowledged index. Must be called before the log is truncated or reset
+   * after that index.
+   */
   synchronized void cut(long index) throws IOException {
     end.cut(index);
     acks.lower(index);

@@ -16,9 +16,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The four requests of a session, made to the local server, and their answers put in the few
- * classes that matter. Stateless. A session is opened at a log index, which is its id; its commands
- * are numbered from 1, and the cluster applies each number once.
+ * Sends the four Raft client requests (open, keep-alive, command and close) to the local server,
+ * and classifies the responses. Stateless. A client session's ID is the log index at which it was
+ * opened. Its commands are numbered from 1, and the cluster applies each number once (Ongaro's
+ * dissertation, section 6.3).
  */
 final class LineRequests {
   private static final byte[] NONE = new byte[0];
@@ -35,7 +36,7 @@ final class LineRequests {
     this.timeoutMillis = sessionTimeout.toMillis();
   }
 
-  /** Opens a session; {@link Answer.Done#index} is its id. */
+  /** Opens a Raft client session. The response's {@link Answer.Done#index} is the session ID. */
   CompletableFuture<Answer> open() {
     OpenSessionRequest request =
         OpenSessionRequest.builder()
@@ -51,10 +52,10 @@ final class LineRequests {
   }
 
   /**
-   * Keeps a session alive, tells the leader which command comes next, and drops the results of
-   * those before.
+   * Keeps a Raft client session alive. The request also tells the leader the next command sequence
+   * number, and releases the cached results of earlier commands.
    *
-   * @param done number of the last command that was answered
+   * @param done the sequence number of the last completed command
    */
   CompletableFuture<Answer> keepAlive(long session, long done) {
     KeepAliveRequest request =
@@ -71,7 +72,7 @@ final class LineRequests {
                 : new Answer.Gone("Raft client session " + session + " has expired"));
   }
 
-  /** Closes a session: none of its commands is applied after this. */
+  /** Closes a Raft client session. None of its commands is applied afterwards. */
   CompletableFuture<Answer> close(long session) {
     CloseSessionRequest request =
         CloseSessionRequest.builder().withSession(session).withDelete(false).build();
@@ -115,7 +116,8 @@ final class LineRequests {
       case UNKNOWN_CLIENT, UNKNOWN_SESSION, UNKNOWN_SERVICE, CLOSED_SESSION ->
           new Answer.Gone(error.toString());
       case PROTOCOL_ERROR, APPLICATION_ERROR -> new Answer.Broken(error.toString());
-      // NO_LEADER is also said of a leader that took the request and did not answer.
+      // Atomix also reports NO_LEADER when the leader received the request but did not respond, so
+      // the request may have been appended.
       default -> Answer.Later.outcomeUnknown(error.toString());
     };
   }

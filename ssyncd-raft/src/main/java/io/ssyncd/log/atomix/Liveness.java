@@ -11,22 +11,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Helps a server out of two states in which Atomix waits for long or for ever. On the server's
- * thread.
+ * Works around two states in which Atomix stalls. Runs on the Raft thread.
  *
- * <p>A leader speaks less and less to a member that did not answer, after some minutes once in 60
- * s; when the member is in reach again by {@link Peers}, its failures are forgotten.
+ * <p>A leader backs off from an unresponsive member until it sends only one request per 60 s. This
+ * class resets the backoff once {@link Peers} can reach the member again.
  *
- * <p>A member that has heard after its start of commits up to some index stands for no election
- * before it has applied that many. If the leader that told it dies first, its timer runs out once
- * and is not set again: it follows the dead leader for ever, and when enough others do so too, the
- * cluster is without a leader though the entries are in the logs. After a while in which nothing is
- * heard the member stands all the same, if it wins a {@link PreVote}.
+ * <p>After a restart, a follower does not stand for election until it has applied the first commit
+ * index that it learned. If the leader dies earlier, the follower's election timer fires once and
+ * is never rearmed, which can leave the cluster without a leader. After a long time without leader
+ * contact, this class starts an election anyway if the member wins a {@link PreVote}.
  */
 final class Liveness {
   private static final Logger log = LoggerFactory.getLogger(Liveness.class);
 
-  /** From this count on Atomix backs off. */
+  /** The number of consecutive failures at which Atomix starts to back off from a member. */
   private static final int BACK_OFF_FAILURES = 5;
 
   private static final int PATIENCE_TIMEOUTS = 6;

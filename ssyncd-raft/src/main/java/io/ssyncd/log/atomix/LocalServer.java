@@ -18,9 +18,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * The handlers of this member's own server, called without the network. The server hands on to the
- * leader what it cannot do itself. A client over the network would have to find out by time-outs of
- * seconds that the member it spoke to hangs.
+ * Holds the local Raft server's request handlers, so that this member can call them without the
+ * network. The server forwards requests to the leader where necessary. A network client would need
+ * timeouts of several seconds to detect that its server hangs.
  */
 final class LocalServer {
   volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open = absent();

@@ -4,33 +4,33 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 
-/** How often the log's own line reached a bound or had to help itself. */
+/** Counts rejections, retries and other events of the Raft log for metrics. */
 final class LogCounters {
-  /** Proposals that found the queue full. */
+  /** Proposals rejected because the queue was full. */
   final LongAdder rejected = new LongAdder();
 
-  /** Proposals above the bound of an entry. */
+  /** Proposals rejected because they exceeded the maximum entry size. */
   final LongAdder tooLarge = new LongAdder();
 
-  /** Proposals and barriers that had no answer in time. */
+  /** Proposals and read barriers that timed out. */
   final LongAdder timedOut = new LongAdder();
 
-  /** Requests that were made again. */
+  /** Commands that were sent to the leader again. */
   final LongAdder retried = new LongAdder();
 
-  /** Sessions that were opened. */
+  /** Raft client sessions that this member opened. */
   final LongAdder sessions = new LongAdder();
 
-  /** Syncs of the log's files. */
+  /** The number of times that the log segments were synced to disk. */
   final LongAdder syncs = new LongAdder();
 
-  /** How often the end of the log was cut off by a new leader. */
+  /** The number of times that a leader truncated this member's log. */
   final LongAdder cuts = new LongAdder();
 
-  /** Parts of the server's tick that failed with an unexpected error. */
+  /** Periodic Raft tasks that threw an unexpected exception. */
   final LongAdder failedTicks = new LongAdder();
 
-  /** The counts by name. */
+  /** Returns the current counter values by metric name. */
   Map<String, Long> snapshot() {
     Map<String, Long> counts = new LinkedHashMap<>();
     counts.put("rejected", rejected.sum());

@@ -1,16 +1,18 @@
 package io.ssyncd.log.atomix;
 
 /**
- * How far the log is written. Moved by the server's thread alone; read by any.
+ * Tracks the last entry written to the Raft log. Only the Raft thread updates it, and any thread
+ * may read it.
  *
- * <p>Whoever reads it and then syncs the log has at least that much on the disk.
+ * <p>If a thread reads the position and then syncs the log, all entries up to that position are on
+ * disk.
  */
 final class LogEnd {
   private volatile Position position;
 
   /**
-   * @param term the last entry's, or a later one
-   * @param index the last entry's
+   * @param term the term of the last log entry, or a later term
+   * @param index the index of the last log entry
    */
   record Position(long term, long index) {}
 
@@ -26,7 +28,7 @@ final class LogEnd {
     position = new Position(term, index);
   }
 
-  /** Called before the log is cut. */
+  /** Lowers the tracked end of the log to the given index. Called before the log is truncated. */
   void cut(long index) {
     Position before = position;
     if (index < before.index) {

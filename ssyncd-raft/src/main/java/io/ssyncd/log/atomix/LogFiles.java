@@ -19,15 +19,24 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/** The directory of a log: its checks, how Atomix is to use it, what it holds. */
+/**
+ * Manages the Raft log directory: validates it at startup, configures Atomix's storage, and reports
+ * disk usage.
+ */
 final class LogFiles {
-  /** Entries above this are refused by the storage; readers keep buffers of twice this. */
+  /**
+   * The largest entry that Atomix's storage accepts. Each log reader allocates a buffer of twice
+   * this size.
+   */
   static final int MAX_ENTRY_BYTES = 160 * 1024;
 
-  /** What Atomix writes around the bytes of an entry, generously. */
+  /** An upper bound on the overhead that Atomix adds to each entry's payload. */
   static final int ENVELOPE_BYTES = 1024;
 
-  /** With this the files' names begin: never to be changed. */
+  /**
+   * The prefix of Atomix's file names. It must never change, because existing data directories
+   * depend on it.
+   */
   static final String PREFIX = "ssyncd";
 
   private static final double NEVER = 1e-9;
@@ -38,7 +47,7 @@ final class LogFiles {
     this.directory = config.directory();
   }
 
-  /** Makes the directory if it is missing. */
+  /** Creates the log directory if it is missing, and checks that it is writable. */
   void prepare() throws LogRefusedException {
     try {
       create(directory.toAbsolutePath());
@@ -52,19 +61,25 @@ final class LogFiles {
     }
   }
 
-  /** Atomix drops the cause if it cannot read its lock file, which would hide a disk error. */
+  /**
+   * Checks that the lock file is readable. Atomix discards the cause when that read fails, which
+   * would hide a disk error.
+   */
   private void requireReadableLock() throws LogRefusedException {
     Path lock = directory.resolve("." + PREFIX + ".lock");
     try (InputStream in = Files.newInputStream(lock)) {
       int unused = in.read();
     } catch (NoSuchFileException firstStart) {
-      // Atomix creates it.
+      // The lock file does not exist before the first start, and Atomix will create it.
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the lock file " + lock + ": " + e, e);
     }
   }
 
-  /** As {@link OwnFiles#makeDirectory}, and there after a loss of power as well. */
+  /**
+   * Creates a private directory like {@link OwnFiles#makeDirectory}, and syncs its parent so that
+   * it survives a power failure.
+   */
   private static void create(Path wanted) throws IOException {
     Path parent = wanted.getParent();
     if (parent == null || Files.isDirectory(wanted)) {
@@ -76,10 +91,11 @@ final class LogFiles {
   }
 
   /**
-   * Reads everything that is there, compares it with what was promised, and cuts off a torn end.
+   * Verifies all snapshots and log segments against the recorded votes and acknowledgements, and
+   * discards an incomplete write at the end of the log.
    *
    * @return the last index of the log
-   * @throws LogRefusedException if a file is damaged, or something that was promised is gone
+   * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
   long check(Ledgers ledgers) throws LogRefusedException {
     try {
@@ -118,7 +134,8 @@ final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Atomix' own snapshots only when the disk is all but full: see ServerContext.
+        // With these settings and the constant high load that ServerContext reports, Atomix takes
+        // its own snapshots only when the disk is almost full.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(NEVER)
         .withFreeMemoryBuffer(NEVER)
@@ -131,13 +148,19 @@ final class LogFiles {
     return new ReplacedFiles(directory, PREFIX);
   }
 
-  /** Deletes what the newest snapshot has replaced: files of the log, and damaged snapshots. */
+  /**
+   * Deletes the compacted log segments and corrupt snapshots that the latest snapshot has
+   * superseded.
+   */
   void deleteReplaced() throws IOException {
     replaced().delete();
     SnapshotFiles.deleteDamaged(directory);
   }
 
-  /** What is there now; a snapshot that is being written does not count. */
+  /**
+   * Returns the current disk usage of the log. A snapshot that is still being written is not
+   * counted.
+   */
   LogFigures figures() {
     int segments = 0;
     long bytes = 0;
@@ -162,7 +185,9 @@ final class LogFiles {
     return new LogFigures(segments, bytes, index, snapshotBytes, atMs);
   }
 
-  /** What the files of the log take; they have their full size from the beginning. */
+  /**
+   * Returns the total size of the log segments. Each segment has its full size from its creation.
+   */
   long logBytes() {
     File[] files =
         directory

@@ -18,13 +18,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads Atomix' log in parts, each on the server's thread: its files are mapped, and whoever reads
- * in one that is being unmapped takes the process down. After each part the reader looks for what
- * is next, which takes it into the file of that entry: so it is moved when that file is dropped,
- * see {@link OpenReaders}.
+ * Reads Atomix's log in slices on the Raft thread, because reading a memory-mapped segment while it
+ * is unmapped crashes the process. After each slice the reader peeks at the next entry, which moves
+ * it into that entry's segment. Compaction can then relocate the reader safely, see {@link
+ * OpenReaders}.
  */
 final class LogReading implements LogCursor {
-  /** What a part may hold: a millisecond or two of the server's thread. */
+  /** Limits a slice to what the Raft thread can read in one or two milliseconds. */
   static final int PART_BYTES = 256 * 1024;
 
   static final int PART_ENTRIES = 512;
@@ -34,8 +34,8 @@ final class LogReading implements LogCursor {
   private @Nullable RaftLogReader reader;
 
   /**
-   * @param log what is read; null if there is none
-   * @param patience how long the server's thread may be busy with something else
+   * @param log the server whose log is read, or null if it is not running
+   * @param patience how long a read may wait for the Raft thread
    */
   LogReading(@Nullable Embedding log, Duration patience) {
     this.log = log;

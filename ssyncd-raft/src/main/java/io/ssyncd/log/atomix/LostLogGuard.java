@@ -6,10 +6,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a member that lost its directory owes the others: it does not know any more which entries it
- * acknowledged, so it must not help to elect somebody who lacks them. It asked the others where
- * their logs end, and until its own reaches as far, it votes only for a log that does, and stands
- * for no election. Kept in a file until then. On the server's thread.
+ * Preserves the election restriction (Raft paper, section 5.4.1) for a voter that lost its data
+ * directory. The voter no longer knows which entries it acknowledged, so it takes the most
+ * up-to-date log among the other voters as its catch-up target. Until its own log reaches that
+ * target, it does not stand for election and votes only for candidates that have reached it. The
+ * target is stored in a file. Runs on the Raft thread.
  */
 final class LostLogGuard {
   static final String FILE = "owed";
@@ -20,7 +21,7 @@ final class LostLogGuard {
   private @Nullable LastEntry owed;
 
   /**
-   * @throws IllegalArgumentException if the kept file makes no sense
+   * @throws IllegalArgumentException if the file with the stored catch-up target is malformed
    */
   LostLogGuard(LogConfig config) {
     file = new SmallFile(config.directory(), FILE, MAX_BYTES);
@@ -28,13 +29,18 @@ final class LostLogGuard {
     owed = kept == null ? null : LastEntry.decode(kept);
   }
 
-  /** Owes this much from now on. */
+  /**
+   * Stores the log position that this member must reach before it takes part in elections normally.
+   */
   void owe(LastEntry end) {
     file.write(end.encode());
     owed = end;
   }
 
-  /** Whether this member may stand for election: its log has become as long as it owes. */
+  /**
+   * Returns whether this member's log has reached its catch-up target, if any. Deletes the stored
+   * target once it is reached.
+   */
   boolean mayStand(LastEntry own) {
     LastEntry end = owed;
     if (end == null) {
@@ -52,7 +58,10 @@ final class LostLogGuard {
     return true;
   }
 
-  /** Whether this member may vote for a candidate with such a log. */
+  /**
+   * Returns whether this member may vote for the candidate. While a catch-up target is stored, one
+   * of the two logs must have reached it.
+   */
   boolean mayVote(LastEntry own, LastEntry candidate) {
     LastEntry end = owed;
     return end == null || mayStand(own) || candidate.reaches(end);

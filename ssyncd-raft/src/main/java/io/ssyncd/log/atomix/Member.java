@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One member of a log: its parts, put together, looked at, and taken apart. */
+/** Creates, starts and stops all components of the local Raft member, and reports their status. */
 final class Member {
   private static final Logger log = LoggerFactory.getLogger(Member.class);
 
@@ -67,13 +67,15 @@ final class Member {
   final SessionLine line;
 
   /**
-   * Opens the log's files; says nothing to anybody yet.
+   * Opens the log files without contacting any other member.
    *
-   * @param disk what is synced before an entry counts; null for nothing
-   * @param transport listens already; stopped with the member, or by the caller if this throws
-   * @param end where the log ends
-   * @param ledgers closed with the member, or by the caller if this throws
-   * @throws RuntimeException as Atomix does, for files that it cannot read
+   * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
+   * @param transport an already listening transport; this member stops it, but the caller must if
+   *     the constructor throws
+   * @param end the position of the last log entry
+   * @param ledgers the vote and acknowledgement files; this member closes them, but the caller must
+   *     if the constructor throws
+   * @throws RuntimeException if Atomix cannot read the files
    */
   Member(
       LogConfig config,
@@ -148,7 +150,7 @@ final class Member {
     peers.members(where.keySet());
   }
 
-  /** Takes part from here on. */
+  /** Starts the Raft server and all background tasks. */
   void begin() throws TimeoutException {
     var unused =
         listenerThread.scheduleWithFixedDelay(
@@ -164,7 +166,9 @@ final class Member {
     log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
   }
 
-  /** Changes the members, by the leader. */
+  /**
+   * Sends a membership change to the leader. Fails if the local member is not part of the cluster.
+   */
   CompletableFuture<Void> change(RosterChange change, boolean force) {
     String outside = outside();
     return outside == null
@@ -176,7 +180,10 @@ final class Member {
     return change(change, /* force= */ false);
   }
 
-  /** See {@link ReplicatedLog#preferHeirs}. */
+  /**
+   * Sets the ranking of successors for automatic leadership transfers, see {@link
+   * ReplicatedLog#preferHeirs}.
+   */
   void preferHeirs(Comparator<LogMember> newMerit) {
     merit = newMerit;
   }
@@ -185,12 +192,15 @@ final class Member {
     return merit;
   }
 
-  /** Whether somebody of this name is a member, as far as this one knows. */
+  /** Returns whether the local copy of the member list contains the name. */
   boolean isKnown(String name) {
     return membership.roster().contains(name);
   }
 
-  /** See {@link ReplicatedLog#failure}. */
+  /**
+   * Returns why another member is unreachable, or null if no failure is known. See {@link
+   * ReplicatedLog#failure}.
+   */
   @Nullable String failure(String member) {
     String failure = transport.failure(member);
     Peer peer = peers.peer(member);
@@ -205,7 +215,10 @@ final class Member {
         + " in one direction";
   }
 
-  /** See {@link ReplicatedLog#outside}. */
+  /**
+   * Returns why the local member is not part of its cluster, or null if no reason is known. See
+   * {@link ReplicatedLog#outside}.
+   */
   @Nullable String outside() {
     String self = config.member();
     if (!membership.inside()) {
@@ -245,7 +258,10 @@ final class Member {
     announcer.announce(view);
   }
 
-  /** Whether a leader was heard so recently that no pre-vote could have deposed it. */
+  /**
+   * Returns whether the given leader was in contact so recently that no pre-vote against it could
+   * have succeeded.
+   */
   private boolean isInContact(String leader) {
     Duration window = LeaderStickiness.window(config.electionTimeout(), config.heartbeat());
     return leader.equals(config.member())
@@ -303,8 +319,8 @@ final class Member {
   }
 
   /**
-   * Takes the member apart, if that is not done. When this returns its address and directory are
-   * free for the next one, whoever began: a member that halts ends by itself.
+   * Stops all components, unless they are already stopped. On return, the port and directory are
+   * free for reuse, even if another thread started the shutdown after a fatal error.
    */
   void end(String why) {
     stopOnce(why, () -> embedding.stop(STOP));

@@ -11,8 +11,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings a request to change the members to the leader, and back what became of it. A leader that
- * shall go hands leadership on first. As bytes: {@code force u8 | change}, see {@link
+ * Forwards membership changes to the leader and returns the result. A leader that is to be removed
+ * transfers leadership first. A request is encoded as {@code force u8 | change}, see {@link
  * RosterChange}.
  */
 final class MemberChangeClient {
@@ -32,7 +32,7 @@ final class MemberChangeClient {
     this.transport = transport;
   }
 
-  /** Answers the requests of others from now on. */
+  /** Starts handling membership change requests from other members. */
   void start() {
     transport.handle(
         SUBJECT,
@@ -49,7 +49,10 @@ final class MemberChangeClient {
     transport.unhandle(SUBJECT);
   }
 
-  /** Done when it is committed; see {@link io.ssyncd.log.ReplicatedLog#addMember}. */
+  /**
+   * Requests a membership change, and completes when it is committed. See {@link
+   * io.ssyncd.log.ReplicatedLog#addMember} for the failures.
+   */
   CompletableFuture<Void> request(RosterChange change, boolean force) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Asked asked =
@@ -70,7 +73,8 @@ final class MemberChangeClient {
         && asked.change() instanceof RosterChange.Remove remove
         && remove.name().equals(config.member())
         && member.outside() != null) {
-      // The leader took this member out and did not wait for its answer to arrive.
+      // The removal succeeded: the leader removed this member and disconnected before its response
+      // arrived.
       asked.done().complete(null);
       return;
     }
@@ -119,7 +123,8 @@ final class MemberChangeClient {
         && asked.doubtful().get()
         && asked.change() instanceof RosterChange.Remove remove
         && !member.isKnown(remove.name())) {
-      // The leader that did not answer had done it.
+      // The retry was rejected only because an earlier attempt, whose response was lost, had
+      // already removed the member.
       asked.done().complete(null);
       return;
     }
@@ -160,7 +165,10 @@ final class MemberChangeClient {
         .thenApply(done -> MemberChangeResult.elsewhere(heir + " is now the leader"));
   }
 
-  /** The leader's part. */
+  /**
+   * Runs on the leader: validates the change, commits it, and waits until the Raft configuration
+   * reflects it.
+   */
   private CompletableFuture<MemberChangeResult> decide(RosterChange change, boolean force) {
     return member
         .embedding

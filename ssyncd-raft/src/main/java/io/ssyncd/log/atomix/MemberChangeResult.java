@@ -3,10 +3,10 @@ package io.ssyncd.log.atomix;
 import java.nio.charset.StandardCharsets;
 
 /**
- * What the leader says to a request to change the members: a code and words.
+ * The leader's response to a membership change request.
  *
- * @param code what became of it
- * @param text why not, for people; empty if it was done
+ * @param code the result
+ * @param text the reason for a failure, for the operator; empty on success
  */
 record MemberChangeResult(Code code, String text) {
   private static final int MAX_BYTES = 2000;
@@ -14,13 +14,16 @@ record MemberChangeResult(Code code, String text) {
   static final MemberChangeResult DONE = new MemberChangeResult(Code.DONE, "");
 
   enum Code {
-    /** A majority has committed it. */
+    /** The membership change was committed. */
     DONE,
-    /** It cannot be, whoever is asked and whenever. */
+    /** The membership change is invalid, so a retry cannot succeed. */
     REFUSED,
-    /** Not now. */
+    /** The membership change cannot be completed at present, but a later retry may succeed. */
     UNAVAILABLE,
-    /** This member does not lead (yet, or any more). */
+    /**
+     * The responding member is not the leader, so the request must be retried with the current
+     * leader.
+     */
     ELSEWHERE
   }
 

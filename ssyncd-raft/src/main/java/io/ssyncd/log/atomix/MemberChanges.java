@@ -12,8 +12,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's judgement of a request to change the members: what may be, what may not, what not
- * now. On the server's thread; changes nothing.
+ * Validates membership change requests on the leader. Runs on the Raft thread and changes no state.
  */
 final class MemberChanges {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
@@ -30,7 +29,9 @@ final class MemberChanges {
     this.heard = heard;
   }
 
-  /** Why a change may not be proposed; null if it may. */
+  /**
+   * Returns the reason for rejecting a membership change, or null if the change may be proposed.
+   */
   @Nullable MemberChangeResult objection(RosterChange change, boolean force) {
     if (!work.ready() || membership.roster().index() == 0) {
       return MemberChangeResult.elsewhere(
@@ -48,7 +49,9 @@ final class MemberChanges {
     return MemberChangeResult.refused("a membership change must add or remove a member");
   }
 
-  /** Whether a change that was committed to the roster has become Raft's configuration. */
+  /**
+   * Returns whether a committed membership change has also taken effect in the Raft configuration.
+   */
   boolean isDone(RosterChange change) {
     Map<String, RaftMember> configured = work.configured();
     if (change instanceof RosterChange.Put put) {
@@ -60,7 +63,10 @@ final class MemberChanges {
         && !configured.containsKey(remove.name());
   }
 
-  /** One change at a time: another one is not finished. */
+  /**
+   * Returns a rejection if another member is still being added or removed, or otherwise null. Only
+   * one change may be in progress (Ongaro's dissertation, section 4.1).
+   */
   private @Nullable MemberChangeResult underWay(String name) {
     Roster roster = membership.roster();
     Map<String, RaftMember> configured = work.configured();
@@ -135,7 +141,10 @@ final class MemberChanges {
     return force || !votes(configured.get(name)) ? null : majority(name, rest);
   }
 
-  /** The rest must be able to commit, and not with luck. */
+  /**
+   * Returns a rejection unless a majority of the remaining voters was recently in contact, so that
+   * the cluster can still commit after the removal.
+   */
   private @Nullable MemberChangeResult majority(
       String name, SortedMap<String, MemberAddress> rest) {
     Duration window = config.electionTimeout().multipliedBy(2);

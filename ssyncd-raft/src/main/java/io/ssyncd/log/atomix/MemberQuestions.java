@@ -7,7 +7,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
-/** What members ask each other beside the log, see {@link ReplicatedLog#ask}. Thread-safe. */
+/**
+ * Carries requests between members that bypass the Raft log, see {@link ReplicatedLog#ask}.
+ * Thread-safe.
+ */
 final class MemberQuestions {
   private static final String SUBJECT = "ssyncd-talk";
   private static final Duration PATIENCE = Duration.ofSeconds(10);
@@ -18,7 +21,7 @@ final class MemberQuestions {
     this.transport = transport;
   }
 
-  /** Answers from now on. */
+  /** Starts passing direct requests from other members to the handler. */
   void answer(ReplicatedLog.Questions by) {
     transport.handle(
         SUBJECT,

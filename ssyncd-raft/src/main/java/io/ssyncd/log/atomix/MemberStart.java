@@ -22,8 +22,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What comes before a member takes part: its directory is checked, its files are opened, its port
- * is bound. What does not allow it is named, and nothing stays open then.
+ * Prepares the local member for startup: checks its directory, opens its files and binds its port.
+ * On failure, it reports the cause and releases all resources.
  */
 final class MemberStart {
   private static final Duration STOP = Duration.ofSeconds(5);
@@ -34,7 +34,7 @@ final class MemberStart {
   private final Syncer.@Nullable Disk disk;
 
   /**
-   * @param disk what is synced before an entry counts; null for nothing
+   * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
    */
   MemberStart(LogConfig config, AtomixTuning tuning, Reach reach, Syncer.@Nullable Disk disk) {
     this.config = config;
@@ -44,10 +44,10 @@ final class MemberStart {
   }
 
   /**
-   * Opens the member; it says nothing to anybody yet.
+   * Creates the local member without contacting any other member.
    *
-   * @throws LogRefusedException if the directory, the space on its disk, the address or the JVM do
-   *     not allow it
+   * @throws LogRefusedException if the directory, the free disk space, the address or the JVM
+   *     prevents the start
    */
   Member open(StateMachine machine, LogListener listener) throws LogRefusedException {
     requireUnsafe();
@@ -68,7 +68,10 @@ final class MemberStart {
     }
   }
 
-  /** Kryo 4 reads and writes fields by sun.misc.Unsafe, which a JVM of 24 and later can deny. */
+  /**
+   * Fails early if the JVM denies access to sun.misc.Unsafe, as Java 24 and later can. Kryo 4 needs
+   * that class to access fields.
+   */
   private static void requireUnsafe() throws LogRefusedException {
     try {
       var unused = new Kryo().register(LogicalTimestamp.class);

@@ -16,13 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The members as the log says, and nobody else; before the log says anything, as the configuration
- * does. Atomix' own membership protocols believe any process that speaks to the port, let it claim
- * any name and address, and forget a member that was silent; here a name has one address and a
- * member stays one until it is removed. Thread-safe.
+ * Provides Atomix with the committed member list, or with the configured list until one is
+ * committed. Atomix's own membership protocols trust any process that connects, and drop
+ * unresponsive members. Here each name has one address, and a member stays until it is explicitly
+ * removed. Thread-safe.
  *
- * <p>It has no events for Atomix: who is in reach is found out by the log's own traffic and by
- * {@link Peers}.
+ * <p>This class sends Atomix no membership events. Reachability is detected from Raft traffic and
+ * by {@link Peers}.
  */
 final class Membership implements ClusterMembershipService {
   private static final Logger log = LoggerFactory.getLogger(Membership.class);
@@ -33,9 +33,9 @@ final class Membership implements ClusterMembershipService {
   private volatile Roster roster;
 
   /**
-   * What was kept, else what the configuration says.
+   * Loads the stored member list, or uses the configured list if none is stored.
    *
-   * @throws IllegalArgumentException if the kept file makes no sense
+   * @throws IllegalArgumentException if the stored list is malformed
    */
   Membership(LogConfig config) {
     this.config = config;
@@ -48,22 +48,28 @@ final class Membership implements ClusterMembershipService {
     return roster;
   }
 
-  /** Whether this member is one, as far as it knows. */
+  /** Returns whether the member list contains the local member. */
   boolean inside() {
     return roster.contains(config.member());
   }
 
-  /** Hears of every change from now on, on the thread that applies. */
+  /**
+   * Registers a listener for later changes of the member list. Committed changes are reported on
+   * the state machine's thread.
+   */
   void onChange(Consumer<Roster> listener) {
     listeners.add(listener);
   }
 
-  /** A committed change. On the thread that applies. */
+  /** Applies a committed membership change. Called on the state machine's thread. */
   void apply(long index, byte[] change) {
     adopt(roster.after(index, RosterChange.decode(change)));
   }
 
-  /** What a snapshot or the other members say; older than what is known, it changes nothing. */
+  /**
+   * Stores and uses a member list from the log, a snapshot or another member. A list that is not
+   * newer than the current one is ignored.
+   */
   synchronized void adopt(Roster next) {
     if (next.index() <= roster.index()) {
       return;

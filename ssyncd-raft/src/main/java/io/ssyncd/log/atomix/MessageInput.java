@@ -15,26 +15,32 @@ import io.atomix.utils.serializer.serializers.ImmutableSetSerializer;
 import java.util.Set;
 
 /**
- * One message while it is read. Kryo takes memory for as many elements as a length says, and misses
- * them afterwards; here a length has to fit into what is left of the message first. Each element
- * takes a byte at least, so all lengths of a message together are no more than it has bytes.
+ * A Kryo input that protects against forged lengths in a Raft message. Kryo allocates memory for a
+ * declared length before it reads the elements. Each element needs at least one byte, so this class
+ * requires each length to fit into the remaining bytes, and their sum into the message size.
  */
 final class MessageInput extends Input {
-  /** Raft's own messages go to 8. */
+  /** The maximum object nesting depth in a message. Valid Raft messages reach a depth of 8. */
   private static final int MOST_NESTED = 32;
 
-  /** What begins with its length as Kryo writes one; arrays do as well. */
+  /**
+   * The serializers whose encoding starts with a variable-length element count, as that of arrays
+   * does.
+   */
   private static final Set<Class<?>> COUNTED =
       Set.of(CollectionSerializer.class, MapSerializer.class, ArraysAsListSerializer.class);
 
-  /** What begins with its length in four bytes. */
+  /** The serializers whose encoding starts with a four-byte element count. */
   private static final Set<Class<?>> COUNTED_IN_FOUR =
       Set.of(
           ImmutableListSerializer.class,
           ImmutableSetSerializer.class,
           ImmutableMapSerializer.class);
 
-  /** Messages number their types: none is looked for by a name. */
+  /**
+   * A class loader that rejects every lookup, because valid messages identify types only by numeric
+   * ID.
+   */
   private static final ClassLoader NAMES =
       new ClassLoader(null) {
         @Override
@@ -52,9 +58,10 @@ final class MessageInput extends Input {
   }
 
   /**
-   * Makes a Kryo look at lengths first. It can read from such an input only.
+   * Makes a Kryo instance validate lengths before it allocates memory. The instance can then read
+   * only from a {@link MessageInput}.
    *
-   * @param types how many numbers of types to go through
+   * @param types the exclusive upper bound of the registered type IDs
    */
   static Kryo guard(Kryo kryo, int types) {
     kryo.setMaxDepth(MOST_NESTED);
@@ -86,27 +93,30 @@ final class MessageInput extends Input {
     room -= elements;
   }
 
-  /** Looks at the length that comes next, and leaves it to be read. */
+  /** Validates the length prefix at the current position without consuming it. */
   private void lookAhead(boolean inFour) {
     int start = position;
     int length = inFour ? readInt() : readVarInt(true);
-    // Arrays write one more than they have elements, and 0 for none at all.
+    // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
     need(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
   @Override
   public String readString() {
-    // Six bits of a length, and whether there are more; without the first bit there is no length.
+    // In Kryo's string encoding, the top bit marks a length prefix, and the next bit marks a length
+    // that needs more than the remaining six bits.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      need(((long) readVarInt(true) << 6) - 1); // one more than there are characters
+      need(
+          ((long) readVarInt(true) << 6)
+              - 1); // The encoded length is the character count plus one.
       position = start;
     }
     return super.readString();
   }
 
-  /** Reads what begins with a length, once that fits. */
+  /** Wraps a serializer, and validates the length prefix before the serializer reads a value. */
   private static final class Counted<T> extends Serializer<T> {
     private final Serializer<T> serializer;
     private final boolean inFour;

@@ -7,17 +7,19 @@ import io.ssyncd.log.atomix.disk.ReplacedFiles;
 import java.io.IOException;
 
 /**
- * Drops files of the log without leaving a reader in one of them. Atomix moves the readers that are
- * behind the first file that stays; one that has read the last entry before it stays where it is,
- * in a file that is closed: whoever reads with it next fails, for good if it is always asked for
- * the same entry. On the server's thread.
+ * Compacts the log without leaving a reader in a deleted segment. Atomix relocates the readers that
+ * still have unread entries in deleted segments. It misses a reader that has just read such a
+ * segment's last entry, and all later reads through that reader can fail. Runs on the Raft thread.
  */
 final class OpenReaders {
   private OpenReaders() {}
 
-  /** Drops the files that hold only entries before an index, but for their bytes. */
+  /**
+   * Removes the segments that contain only entries before the index from the log. The files are
+   * renamed, and the caller deletes them later.
+   */
   static void compact(RaftContext context, ReplacedFiles replaced, long index) throws IOException {
-    // Whoever looks for a next entry goes into its file.
+    // Peeking at the next entry moves a reader into that entry's segment.
     look(context.getLogReader());
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       look(member.getLogReader());

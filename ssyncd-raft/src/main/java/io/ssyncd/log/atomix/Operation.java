@@ -4,21 +4,30 @@ import io.atomix.primitive.operation.OperationId;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** One command of {@link SessionLine}, waiting or in flight. Its fields belong to the line. */
+/**
+ * A Raft command that is queued or in flight in {@link SessionLine}. Only the proposal thread
+ * accesses the mutable fields.
+ */
 final class Operation {
   final OperationId what;
   final byte[] bytes;
 
-  /** Whether it goes before those that wait: its order among them does not matter. */
+  /**
+   * Whether the operation goes to the front of the queue, because its order relative to queued
+   * proposals does not matter.
+   */
   final boolean urgent;
 
   final long deadline;
   final CompletableFuture<Answer.Done> done = new CompletableFuture<>();
 
-  /** How often it was sent. */
+  /** The number of times that the command was sent. */
   int attempts;
 
-  /** Whether an attempt ended without saying if the command was taken. */
+  /**
+   * Whether an attempt ended with an unknown outcome, so that the command may already be in the
+   * Raft log.
+   */
   boolean perhapsTaken;
 
   private Operation(OperationId what, byte[] bytes, boolean urgent, Duration timeout) {
@@ -32,12 +41,15 @@ final class Operation {
     return new Operation(TableService.APPLY, entry, false, timeout);
   }
 
-  /** Overtakes: what has to be seen after it was acknowledged before it. */
+  /**
+   * Creates a read barrier. It may overtake queued proposals, because it only needs to follow
+   * entries that were already acknowledged.
+   */
   static Operation barrier(Duration timeout) {
     return new Operation(TableService.BARRIER, new byte[0], true, timeout);
   }
 
-  /** A change of the members; it overtakes too. */
+  /** Creates a membership change, which overtakes queued proposals. */
   static Operation members(RosterChange change, Duration timeout) {
     return new Operation(TableService.MEMBERS, change.encode(), true, timeout);
   }

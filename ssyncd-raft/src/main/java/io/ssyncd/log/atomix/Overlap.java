@@ -6,11 +6,11 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import java.util.List;
 
 /**
- * Keeps from a log the entries before its beginning, which a leader sends that has kept more of its
- * own: when this member's log is empty, or it said so. Atomix would put them where its log begins,
- * under indexes that are not theirs, or compare them with entries that are not the same, and refuse
- * for ever. This member has applied them, or has the snapshot after them; {@link Gaps} sees to
- * that. Thread-safe.
+ * Removes entries from an append request that precede the start of this member's log. A leader with
+ * a longer log sends such entries after this member reported an empty log. Atomix would store them
+ * under wrong indexes, or compare them with the wrong entries and reject every append. Skipping
+ * them is safe, because {@link Gaps} ensures that they are applied or covered by a snapshot.
+ * Thread-safe.
  */
 final class Overlap {
   private final RaftContext server;
@@ -19,9 +19,9 @@ final class Overlap {
     this.server = server;
   }
 
-  /** How many of the entries of an append come before this member's log. */
+  /** Returns how many of the request's entries precede the first index of this member's log. */
   int of(AppendRequest request) {
-    // A term of 0 says that the leader's log begins after that index.
+    // A previous term of 0 means that the leader's log starts right after the previous index.
     if (request.prevLogTerm() != 0 || request.entries().isEmpty()) {
       return 0;
     }
@@ -29,7 +29,7 @@ final class Overlap {
     return (int) Math.max(0, Math.min(before, request.entries().size()));
   }
 
-  /** The same append without its first entries. */
+  /** Returns a copy of the append request without the given number of leading entries. */
   static AppendRequest without(AppendRequest request, int entries) {
     List<RaftLogEntry> rest = request.entries().subList(entries, request.entries().size());
     return AppendRequest.builder()

@@ -4,7 +4,10 @@ import io.ssyncd.log.ClockOffset;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** What is known of one other member from probes. Thread-safe. */
+/**
+ * The reachability, clock offset and status message of one remote member, as learned from probes.
+ * Thread-safe.
+ */
 final class Peer {
   final String name;
 
@@ -18,7 +21,9 @@ final class Peer {
     this.name = name;
   }
 
-  /** Whether a probe may be sent: one is out at a time. */
+  /**
+   * Marks a probe as in flight. Returns false if another probe to this peer is already in flight.
+   */
   synchronized boolean beginAsking() {
     boolean may = !asking;
     asking = true;
@@ -35,7 +40,10 @@ final class Peer {
     notice = answer.notice();
   }
 
-  /** A request of the peer carries its notice too; it does not make it reachable. */
+  /**
+   * Records a probe from the peer and its status message. Only responses, not requests, make the
+   * peer count as reachable.
+   */
   synchronized void asked(Probe request) {
     requests.add(System.nanoTime());
     notice = request.notice();
@@ -49,18 +57,26 @@ final class Peer {
     return responses.sinceLast(System.nanoTime());
   }
 
-  /** Whether the peer responds to this member's probes, while its own probes do not arrive. */
+  /**
+   * Returns whether the peer responds to this member's probes, while the peer's own probes do not
+   * arrive.
+   */
   synchronized boolean isInboundBlocked() {
     return responses.worksWithout(requests, System.nanoTime());
   }
 
-  /** Whether the peer's probes arrive, while it does not respond to those of this member. */
+  /**
+   * Returns whether the peer's probes arrive, while the peer does not respond to this member's
+   * probes.
+   */
   synchronized boolean isOutboundBlocked() {
     return requests.worksWithout(responses, System.nanoTime());
   }
 
   /**
-   * @param wallAhead how far our wall clock is ahead of our monotonic one, in microseconds
+   * Returns the offset of the peer's wall clock, or null without a sample.
+   *
+   * @param wallAhead the local wall-clock time minus the local monotonic time, in microseconds
    */
   synchronized @Nullable ClockOffset clockOffset(long wallAhead) {
     return clock.offset(wallAhead);

@@ -18,8 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the members tell each other beside the log: notices, clocks, who is in reach, and the wish
- * that a member should lead. Small messages of bounded size.
+ * Probes the other members outside the Raft log, to exchange status messages and measure
+ * reachability and clock offsets. It also carries requests to take over leadership. All messages
+ * have a small, bounded size.
  */
 final class Peers {
   private static final Logger log = LoggerFactory.getLogger(Peers.class);
@@ -38,7 +39,7 @@ final class Peers {
   private volatile byte[] notice = NONE;
 
   /**
-   * @param thread runs the probes
+   * @param thread the executor that sends the periodic probes
    */
   Peers(LogConfig config, Transport transport, ScheduledExecutorService thread) {
     this.self = config.member();
@@ -46,7 +47,7 @@ final class Peers {
     this.thread = thread;
   }
 
-  /** From now on these are the members, this one perhaps among them. */
+  /** Replaces the set of members to probe. The local member's name is ignored. */
   void members(Set<String> names) {
     for (String name : names) {
       if (!name.equals(self)) {
@@ -57,10 +58,10 @@ final class Peers {
   }
 
   /**
-   * Begins to probe and to answer.
+   * Starts sending probes and handling requests from other members.
    *
-   * @param interval between two probes of a member
-   * @param lead tries to make this member the leader
+   * @param interval the time between two probes of the same member
+   * @param lead tries to make this member the leader when another member requests it
    */
   void start(Duration interval, Supplier<CompletableFuture<Void>> lead) {
     transport.handle(PROBE, this::answer);
@@ -88,7 +89,7 @@ final class Peers {
     return notice.clone();
   }
 
-  /** The other member of this name; null if there is none. */
+  /** Returns the remote member with this name, or null if there is none. */
   @Nullable Peer peer(String name) {
     return peers.get(name);
   }
@@ -98,7 +99,10 @@ final class Peers {
     return peer != null && peer.isReachable();
   }
 
-  /** The members that this one reaches but that cannot connect to it, sorted by name. */
+  /**
+   * Returns the sorted names of the members that this member can reach, but that cannot connect to
+   * this member.
+   */
   List<String> inboundBlocked() {
     return peers.values().stream()
         .filter(Peer::isInboundBlocked)
@@ -107,7 +111,10 @@ final class Peers {
         .toList();
   }
 
-  /** Asks a member to take the lead; done once it says that it has. */
+  /**
+   * Asks a member to take over leadership. Completes when that member confirms that it is the
+   * leader.
+   */
   CompletableFuture<Void> askToLead(String member, Duration timeout) {
     return transport.ask(member, LEAD, NONE, timeout).thenAccept(answer -> {});
   }
@@ -153,15 +160,18 @@ final class Peers {
         new Probe(request.sent(), received, wallMicros(), notice).encode());
   }
 
-  /** How far that member's wall clock is ahead of this one's; null if it never answered. */
+  /**
+   * Returns how far the member's wall clock is ahead of the local one, or null if the member never
+   * responded.
+   */
   @Nullable ClockOffset clockOffset(String name) {
     Peer peer = peers.get(name);
     return peer == null ? null : peer.clockOffset(wallAheadMicros());
   }
 
   /**
-   * How far our wall clock is ahead of our monotonic one. The best of some looks: a thread that is
-   * kept waiting between the two would take the wait for an offset.
+   * Returns the wall-clock time minus the monotonic time. The fastest of several readings is used,
+   * because a thread pause between reading the two clocks would distort the result.
    */
   private static long wallAheadMicros() {
     long ahead = 0;

@@ -5,8 +5,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's place in its cluster: whether it has one, how it takes one, and what it tells a member
- * that has none.
+ * Tracks whether the local member has joined a cluster, performs the join, and reports the cluster
+ * state to members without a log.
  */
 final class Place {
   private final RaftContext context;
@@ -18,7 +18,7 @@ final class Place {
   private final Runnable taken;
 
   /**
-   * @param taken called on the server's thread when a place was taken
+   * @param taken called on the Raft thread after this member has joined a cluster
    */
   Place(
       RaftContext context,
@@ -37,17 +37,20 @@ final class Place {
     this.taken = taken;
   }
 
-  /** Whether this member has, or once had, a place in its cluster. */
+  /**
+   * Returns whether this member has ever joined a cluster, and therefore has a Raft configuration.
+   */
   boolean formed() {
     return configurations.present();
   }
 
   /**
-   * Takes a place in the cluster; see {@link Admission}.
+   * Joins an existing cluster or forms a new one, as {@link Admission} decided.
    *
-   * @param voters Raft's configuration; null for a new cluster of those that are configured
-   * @param owed where the log has to reach before this member votes as others do
-   * @param term the newest term that is known of
+   * @param voters the existing Raft configuration, or null to form a new cluster from the
+   *     configured members
+   * @param owed the log position that this member must reach before it votes normally
+   * @param term the highest known term
    */
   void form(ClusterInfo.@Nullable Voters voters, LastEntry owed, long term) {
     thread.execute(
@@ -65,7 +68,7 @@ final class Place {
         });
   }
 
-  /** What a member without a log is told. */
+  /** Returns the cluster state to report to a member that has no Raft log. */
   CompletableFuture<ClusterInfo> clusterInfo() {
     return standing.onServer(
         () -> {

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One round of pre-votes (Ongaro's thesis, section 9.6) for a follower whose timer in Atomix has
- * stopped, see {@link Liveness}. Runs on the server's thread.
+ * Runs one round of pre-votes (Ongaro's dissertation, section 9.6) for a follower whose Atomix
+ * election timer has stopped, see {@link Liveness}. Runs on the Raft thread.
  */
 final class PreVote {
   private static final Logger log = LoggerFactory.getLogger(PreVote.class);
@@ -48,7 +48,7 @@ final class PreVote {
               .poll(voter.getMember().memberId(), request)
               .whenCompleteAsync(this::onResponse, context.getThreadContext());
     }
-    grant(); // this member's own
+    grant(); // The call above counts this member's own pre-vote.
   }
 
   private void onResponse(@Nullable PollResponse response, @Nullable Throwable error) {

@@ -3,19 +3,20 @@ package io.ssyncd.log.atomix;
 import io.ssyncd.log.ReplicatedLog;
 
 /**
- * What members tell each other beside the log, as a request and as its answer: {@code version(1)
- * sent(8) received(8) answered(8) notice}, big-endian.
+ * A probe request or response between two members. The big-endian encoding is {@code version(1)
+ * sent(8) received(8) responded(8) status}.
  *
- * @param sent when the request left, in microseconds of whatever clock the asker likes; echoed
- * @param received when it arrived, in microseconds since 1970 by the answerer's wall clock; 0 in a
- *     request
- * @param answered when the answer left, by the answerer's; 0 in a request
- * @param notice what the speaker published last
+ * @param sent when the request was sent, in microseconds on any clock of the requester; the
+ *     response echoes it
+ * @param received when the request arrived, in microseconds since 1970 on the responder's wall
+ *     clock; 0 in a request
+ * @param answered when the response was sent, on the same clock; 0 in a request
+ * @param notice the sender's latest member status message
  */
 record Probe(long sent, long received, long answered, byte[] notice) {
   private static final byte VERSION = 1;
 
-  /** The largest probe on the wire. */
+  /** The maximum size of an encoded probe. */
   static final int MAX_BYTES = 1 + 3 * Long.BYTES + ReplicatedLog.MAX_NOTICE_BYTES;
 
   byte[] encode() {
@@ -29,9 +30,9 @@ record Probe(long sent, long received, long answered, byte[] notice) {
   }
 
   /**
-   * Reads a probe.
+   * Decodes a probe.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static Probe decode(byte[] bytes) {
     FieldReader from = new FieldReader("the probe message", bytes, MAX_BYTES).version(VERSION);

@@ -13,8 +13,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries Raft's messages over our transport: the requests and answers that its server uses, and
- * none of the other ways to send that the interface has.
+ * Adapts ssyncd's transport to Atomix's messaging interface. Only the methods that the Raft server
+ * uses are implemented.
  */
 final class RaftMessaging implements ClusterCommunicationService {
   private static final byte[] NONE = new byte[0];
@@ -23,7 +23,7 @@ final class RaftMessaging implements ClusterCommunicationService {
   private final Duration timeout;
 
   /**
-   * @param timeout for requests that name none
+   * @param timeout the default timeout for requests that do not specify one
    */
   RaftMessaging(Transport transport, Duration timeout) {
     this.transport = transport;
@@ -67,7 +67,10 @@ final class RaftMessaging implements ClusterCommunicationService {
     transport.unhandle(subject);
   }
 
-  /** Sends without an answer; Raft does so for session events, of which we have none. */
+  /**
+   * Sends a message and discards the response. Atomix uses this only for client session events,
+   * which ssyncd never publishes.
+   */
   @Override
   public <M> CompletableFuture<Void> unicast(
       String subject, M message, Function<M, byte[]> encoder, MemberId to, boolean reliable) {

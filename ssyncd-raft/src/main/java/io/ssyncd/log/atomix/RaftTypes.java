@@ -94,18 +94,18 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The numbers by which Kryo knows the types that Raft's messages and files are made of: those of
- * Atomix 3.1.12 (Namespaces, RaftNamespaces), which has them in the same order. Atomix' own lists
- * cannot be loaded by a JVM that keeps its packages closed: Kryo looks for the fields of classes of
- * the JDK, which are on the lists and in no message.
+ * The Kryo type registrations for Raft messages and files, in the same order as in Atomix 3.1.12
+ * (Namespaces, RaftNamespaces). Atomix's own lists fail to load on a JVM with strong encapsulation,
+ * because Kryo reflects on JDK classes that are listed but never sent.
  *
- * <p>All of it is on disks and wires: nothing here may be moved, put in between or taken out.
+ * <p>The resulting type IDs are stored on disk and sent over the network. Never reorder, insert or
+ * remove a registration.
  */
 final class RaftTypes {
   private static final int FIRST_OF_PROTOCOL = 500;
   private static final int FIRST_OF_STORAGE = 600;
 
-  /** What members say to each other. */
+  /** The types in Raft messages between members. */
   static final Namespace PROTOCOL =
       basic()
           .nextId(FIRST_OF_PROTOCOL)
@@ -172,7 +172,7 @@ final class RaftTypes {
           .register(Configuration.class)
           .build("RaftProtocol");
 
-  /** What is in the log, and in the file of members. */
+  /** The types in log segments and in the membership file. */
   static final Namespace STORAGE =
       basic()
           .nextId(FIRST_OF_STORAGE)
@@ -197,7 +197,7 @@ final class RaftTypes {
           .register(Configuration.class)
           .build("RaftStorage");
 
-  /** What a service is configured with. */
+  /** The types in an Atomix service configuration. */
   static final Namespace CONFIGURATION =
       basic().register(ServiceConfig.class).build("ServiceConfig");
 
@@ -259,7 +259,9 @@ final class RaftTypes {
         .register(Version.class);
   }
 
-  /** Holds the number of a type that no message has. */
+  /**
+   * Reserves the Kryo ID of a type that never occurs in a valid message, and throws if it is used.
+   */
   private static final class NeverSent extends Serializer<Object> {
     @Override
     public void write(Kryo kryo, Output output, Object object) {

@@ -24,23 +24,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The leader's work on the members: brings Raft's configuration to the {@link Roster}, one change
- * at a time. Whoever leads goes on where the one before stopped, since both are in the log. A new
- * member does not vote before its log is nearly as long as the leader's, so that an empty one takes
- * no majority away.
+ * Runs on the leader and reconciles the Raft configuration with the desired {@link Roster}, one
+ * member at a time (Ongaro's dissertation, section 4.1). Both are in the log, so a new leader
+ * continues where its predecessor stopped. A new member votes only after it has nearly caught up,
+ * so that it cannot cost the cluster its quorum (section 4.2.1).
  *
- * <p>A member is taken out with Raft's leave request; Atomix' own removal leaves it in the
- * configuration as inactive, and it could never come back.
+ * <p>A member is removed with a leave request. Atomix's own removal would keep it in the
+ * configuration as inactive, and it could never be added again.
  *
- * <p>On the server's thread.
+ * <p>Runs on the Raft thread.
  */
 final class Reconfiguration {
   private static final Logger log = LoggerFactory.getLogger(Reconfiguration.class);
 
-  /** How many entries a member may lack when it begins to vote. */
+  /**
+   * The maximum number of committed entries that a new member may lack when it is promoted to a
+   * voter.
+   */
   private static final long NEARLY = 256;
 
-  /** Atomix may forget to answer. */
+  /**
+   * The timeout of one reconfiguration step, needed because Atomix may never complete a request.
+   */
   private static final Duration STEP = Duration.ofSeconds(5);
 
   private final LogConfig config;
@@ -54,7 +59,7 @@ final class Reconfiguration {
   private long notBefore = System.nanoTime();
 
   /**
-   * @param line commits operations of this member
+   * @param line proposes an operation from this member
    */
   Reconfiguration(
       LogConfig config,
@@ -71,13 +76,14 @@ final class Reconfiguration {
     this.line = line;
   }
 
-  /** Makes the next step if one is due. */
+  /** Starts the next reconfiguration step if this member is the leader and no step is running. */
   void tick() {
     if (context.getRole() != RaftServer.Role.LEADER || busy || System.nanoTime() < notBefore) {
       return;
     }
     if (readyTerm != context.getTerm()) {
-      // What earlier leaders committed has to be applied here first.
+      // A new leader must first apply the entries of earlier terms, so that its member list is
+      // current.
       long term = context.getTerm();
       begin(
           line.apply(Operation.barrier(STEP)).thenRun(() -> run(() -> readyTerm = term)),
@@ -87,7 +93,10 @@ final class Reconfiguration {
     }
   }
 
-  /** Whether this member leads and knows all that was decided before. */
+  /**
+   * Returns whether this member is the leader and has applied all entries committed in earlier
+   * terms.
+   */
   boolean ready() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }

@@ -9,9 +9,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Closes the readers that Atomix has put new ones in the place of. Whoever is elected opens a
- * reader of the log for each other member and forgets the one of its last term: it stays open, and
- * is moved with each cut of the log, for as long as the process runs. On the server's thread.
+ * Closes the log readers that Atomix leaks. Each new leader opens a reader for every other member
+ * without closing the one from its previous term. The leaked readers would stay open and be
+ * repositioned at every truncation. Runs on the Raft thread.
  */
 final class ReplacedReaders {
   private final RaftContext context;
@@ -30,7 +30,8 @@ final class ReplacedReaders {
         before.close();
       }
     }
-    // One who was taken out may still be answered; there are few.
+    // Leave the readers of removed members open, because a pending response may still use them.
+    // Removals are rare, so the leak is small.
     inUse.keySet().retainAll(members);
   }
 }

@@ -13,8 +13,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state machine behind Atomix' service. All calls come from one thread of the server, but for
- * {@link Moment#writeTo}. Nothing but {@link Halt.HaltedError} leaves a call: see {@link Halt}.
+ * Connects Atomix's service callbacks to the {@link StateMachine} and the member list. All methods
+ * except {@link Moment#writeTo} run on the state machine's thread. Any failure halts the member and
+ * is thrown as {@link Halt.HaltedError}.
  */
 final class Replica {
   private final StateMachine machine;
@@ -31,7 +32,7 @@ final class Replica {
     this.halt = halt;
   }
 
-  /** Applies an entry; the answer is the outcome's byte. */
+  /** Applies a committed entry, and returns the outcome's code as a single byte. */
   byte[] apply(long index, long atMs, byte[] entry) {
     halt.check();
     try {
@@ -51,7 +52,7 @@ final class Replica {
     }
   }
 
-  /** Changes the members; the answer says nothing. */
+  /** Applies a committed membership change, and returns an empty result. */
   byte[] changeMembers(long index, byte[] change) {
     halt.check();
     try {
@@ -68,15 +69,15 @@ final class Replica {
     }
   }
 
-  /** The last index that the state machine has seen: what a barrier has to wait for. */
+  /** Returns the encoded last applied index, for which a read barrier must wait. */
   byte[] lastIndex() {
     halt.check();
     return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();
   }
 
   /**
-   * Writes the whole of it: Atomix asks for that when the disk is all but full. Within {@link
-   * #later} nothing is written yet.
+   * Writes a snapshot synchronously, as Atomix requests when the disk is almost full. During {@link
+   * #later}, it only captures the state.
    */
   void backup(BufferOutput<?> to) {
     halt.check();
@@ -89,9 +90,10 @@ final class Replica {
   }
 
   /**
-   * What is to be written behind what Atomix writes.
+   * Captures the state without writing it, so that another thread can append it to Atomix's
+   * snapshot header.
    *
-   * @param snapshot has Atomix take a snapshot, on the thread that applies
+   * @param snapshot makes Atomix take a snapshot on the state machine's thread
    */
   Moment later(Runnable snapshot) {
     putOff = true;
@@ -104,7 +106,7 @@ final class Replica {
     }
   }
 
-  /** The members and the state machine as they were when this was made. */
+  /** A point-in-time copy of the member list and the state machine's state. */
   final class Moment {
     private final long index = applied.get();
     private final byte[] roster = membership.roster().encode();
@@ -118,12 +120,13 @@ final class Replica {
       }
     }
 
-    /** On any thread. */
+    /** Writes the captured state as a snapshot. May be called from any thread. */
     void writeTo(BufferOutput<?> to) {
       halt.check();
       try {
         SnapshotFrame.writeHeader(to, index);
-        // Closed on success only: the end says that the snapshot is whole.
+        // Close this writer only on success, because closing writes the marker that declares the
+        // snapshot complete.
         SnapshotFrame.Writer out = new SnapshotFrame.Writer(to);
         DataOutputStream head = new DataOutputStream(out);
         head.writeInt(roster.length);

@@ -7,20 +7,21 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Who shall be a member, and where: what Raft's own configuration, which knows names only, is
- * brought to. Changed by entries of the log, so that all members come to the same, and kept in
- * snapshots and in a file beside the log. Immutable.
+ * The desired members and their addresses. The leader reconciles the Raft configuration, which
+ * holds only names, with this list. The list is changed by log entries, and is stored in snapshots
+ * and in a file in the log directory. Immutable.
  *
- * <p>As bytes, big-endian: {@code version u8 = 1 | index i64 | count u8 | member[count]}, a member:
- * {@code name | host | port u16 | witness u8}, names in UTF-8 behind a byte that counts them.
+ * <p>The big-endian encoding is {@code version u8 = 1 | index i64 | count u8 | member[count]},
+ * where a member is {@code name | host | port u16 | witness u8}. Names are UTF-8 with a one-byte
+ * length prefix.
  *
- * @param index of the entry that changed it last; 0 if it comes from a configuration file
- * @param members by name, at most {@link LogConfig#MAX_MEMBERS}
+ * @param index the log index of the last change, or 0 if the list comes from the configuration file
+ * @param members the addresses by member name, at most {@link LogConfig#MAX_MEMBERS}
  */
 record Roster(long index, SortedMap<String, MemberAddress> members) {
   private static final byte VERSION = 1;
 
-  /** The most bytes of a roster. */
+  /** The maximum size of an encoded member list. */
   static final int MAX_BYTES = 10 + LogConfig.MAX_MEMBERS * (256 + 256 + 3);
 
   Roster {
@@ -31,7 +32,7 @@ record Roster(long index, SortedMap<String, MemberAddress> members) {
     }
   }
 
-  /** The configuration's, as long as the log has none. */
+  /** Returns the configured member list, which applies until a list is committed to the log. */
   static Roster of(LogConfig config) {
     return new Roster(0, config.members());
   }
@@ -40,7 +41,10 @@ record Roster(long index, SortedMap<String, MemberAddress> members) {
     return members.containsKey(name);
   }
 
-  /** This one after a change at an index; itself if the index is none after its own. */
+  /**
+   * Returns the list after applying the change at the given log index. Returns this list if that
+   * index was already applied.
+   */
   Roster after(long at, RosterChange change) {
     if (at <= index) {
       return this;
@@ -63,9 +67,9 @@ record Roster(long index, SortedMap<String, MemberAddress> members) {
   }
 
   /**
-   * Reads a roster.
+   * Decodes a member list.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static Roster decode(byte[] bytes) {
     FieldReader from = new FieldReader("the member list", bytes, MAX_BYTES).version(VERSION);

@@ -4,30 +4,31 @@ import io.ssyncd.log.LogConfig.MemberAddress;
 import java.util.SortedMap;
 
 /**
- * An entry that changes the {@link Roster}. As bytes: {@code version u8 = 1 | what u8 | by what:} 1
- * put: a member; 2 remove: a name; 3 begin: a count and the members. A new form gets a new version:
- * members that do not know it halt rather than differ.
+ * A log entry that changes the {@link Roster}. The encoding is {@code version u8 = 1 | code u8},
+ * followed by a member for code 1 (put), a name for code 2 (remove), or a count and members for
+ * code 3 (initialise). A format change needs a new version, so that older members halt instead of
+ * diverging.
  */
 sealed interface RosterChange {
-  /** A member is taken in, or listens elsewhere. */
+  /** Adds a member, or changes the address of an existing member. */
   record Put(String name, MemberAddress address) implements RosterChange {}
 
-  /** A member is taken out. */
+  /** Removes a member from the cluster. */
   record Remove(String name) implements RosterChange {}
 
   /**
-   * What the configuration of the first leader says, made everybody's; without effect if there is a
-   * roster already.
+   * Commits the first leader's configured members as the initial member list. It has no effect if a
+   * list is already committed.
    */
   record Begin(SortedMap<String, MemberAddress> members) implements RosterChange {}
 
-  /** The version written. */
+  /** The format version of an encoded membership change. */
   byte VERSION = 1;
 
-  /** The most bytes of a change. */
+  /** The maximum size of an encoded membership change. */
   int MAX_BYTES = 2 + Roster.MAX_BYTES;
 
-  /** This change as bytes. */
+  /** Encodes this change as the payload of a log entry. */
   default byte[] encode() {
     FieldWriter to = new FieldWriter().u8(VERSION);
     if (this instanceof Put put) {
@@ -41,9 +42,9 @@ sealed interface RosterChange {
   }
 
   /**
-   * Reads a change.
+   * Decodes a membership change.
    *
-   * @throws IllegalArgumentException naming what is wrong with the bytes
+   * @throws IllegalArgumentException if the bytes are malformed
    */
   static RosterChange decode(byte[] bytes) {
     FieldReader from = new FieldReader("the membership change", bytes, MAX_BYTES).version(VERSION);

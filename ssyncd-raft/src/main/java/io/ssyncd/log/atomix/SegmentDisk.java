@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.SortedMap;
 
 /**
- * Syncs the log's files: the newest, and those that were newer than the newest of the last time;
- * all of them after a cut. A sync of a file covers what was written to it through a mapping (on
- * Linux). Used by one thread at a time.
+ * Syncs log segments to disk: the segment that was newest at the last sync and all later ones, or
+ * all segments after a truncation. On Linux, syncing a file also covers writes through a memory
+ * mapping. Not thread-safe.
  */
 final class SegmentDisk implements Syncer.Disk {
   private final Path directory;
@@ -21,24 +21,24 @@ final class SegmentDisk implements Syncer.Disk {
   private final Force force;
   private long newestSynced;
 
-  /** What a sync is made of. */
+  /** The fsync operations, which tests can replace. */
   interface Force {
-    /** Makes what is in a file last, and its name if it is new. */
+    /** Syncs the content of a file to disk. */
     void file(Path file) throws IOException;
 
-    /** Makes new names and removed ones last. */
+    /** Syncs a directory, so that file creations and deletions survive a power failure. */
     void names(Path directory) throws IOException;
   }
 
   /**
-   * @param prefix with this and a dash the names of the files begin; a number and {@code .log}
-   *     follow
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
    */
   SegmentDisk(Path directory, String prefix) {
     this(directory, prefix, new Real());
   }
 
-  /** With what a test puts in the place of the operating system. */
+  /** Creates an instance whose fsync operations a test supplies. */
   SegmentDisk(Path directory, String prefix, Force force) {
     this.directory = directory;
     this.prefix = prefix;
@@ -59,7 +59,10 @@ final class SegmentDisk implements Syncer.Disk {
     }
   }
 
-  /** Files are numbered without gaps; to ask for two takes a tenth of the time of a listing. */
+  /**
+   * Returns whether the segment with this number exists. Segments are numbered consecutively, and
+   * two such checks are ten times faster than a directory listing.
+   */
   private boolean exists(long number) {
     return Files.exists(SegmentFiles.file(directory, prefix, number));
   }
@@ -87,7 +90,8 @@ final class SegmentDisk implements Syncer.Disk {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(false);
       } catch (NoSuchFileException e) {
-        // Dropped meanwhile: a snapshot holds what it held.
+        // A missing segment is not an error: compaction deleted it concurrently, and a snapshot
+        // covers its entries.
         if (Files.exists(file)) {
           throw e;
         }

@@ -22,19 +22,22 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Raft server that keeps its votes in a {@link VoteLedger} and its snapshots in {@link
- * SyncedSnapshots}, who the members are in a {@link ConfigurationStore}, and leaves it to {@link
- * SnapshotTaker} to take them. Atomix takes its own every 10 s when a file of the log could be
- * dropped, keeps them in memory for 10 to 20 s more before they count, and keeps an incomplete one
- * when the service fails. It puts them off while the load is high; so the load is always high here.
+ * An Atomix Raft context that stores votes in a {@link VoteLedger}, snapshots in {@link
+ * SyncedSnapshots}, and the membership in a {@link ConfigurationStore}.
  *
- * <p>Only when the disk is all but full it does not ask for the load.
+ * <p>{@link SnapshotTaker} replaces Atomix's own snapshots. Atomix would take one every 10 s when a
+ * segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it is
+ * incomplete. Atomix postpones snapshots under high load unless the disk is almost full, so this
+ * context always reports high load.
  *
- * <p>Atomix asks for its last vote here before it gives another, and says here whom it votes for
- * before the answer leaves, or before it asks others to vote for itself. A poll is no vote.
+ * <p>Atomix reads the previous vote here before it grants another. It stores each vote here before
+ * it responds or requests votes for itself (Raft paper, Figure 2). Pre-votes are not stored.
  */
 final class ServerContext extends RaftContext {
-  /** Made and closed at once: the monitor wants a thread, and must not have one for long. */
+  /**
+   * Always reports high load, which suppresses Atomix's own snapshots. Its constructor requires a
+   * thread context, which is closed right afterwards.
+   */
   private final LoadMonitor always;
 
   private final VoteLedger votes;
@@ -75,7 +78,7 @@ final class ServerContext extends RaftContext {
     idle.close();
   }
 
-  /** Has somebody told, on the server's thread, when more is committed. */
+  /** Sets the listener that runs on the Raft thread whenever the commit index advances. */
   void onCommitted(Runnable listener) {
     committed = listener;
   }
@@ -101,7 +104,9 @@ final class ServerContext extends RaftContext {
 
   @Override
   public RaftLogWriter getLogWriter() {
-    return writer == null ? super.getLogWriter() : writer; // null while Atomix constructs itself
+    return writer == null
+        ? super.getLogWriter()
+        : writer; // The writer field is still null while Atomix's superclass constructor runs.
   }
 
   @Override

@@ -7,7 +7,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Runs things on the one thread that a Raft server's state belongs to. */
+/** Runs tasks on the Raft thread, to which all of the Raft server's state is confined. */
 final class ServerThread {
   private final RaftContext context;
 
@@ -20,10 +20,11 @@ final class ServerThread {
   }
 
   /**
-   * Runs a task and waits for it.
+   * Runs a task on the Raft thread and waits for it.
    *
-   * @throws TimeoutException if it did not end in time, or was not begun because the thread ended
-   * @throws IllegalStateException with what the task threw
+   * @throws TimeoutException if the task does not finish in time, or never starts because the
+   *     thread has stopped
+   * @throws IllegalStateException if the task throws, with that exception as the cause
    */
   void run(Runnable task, Duration timeout) throws TimeoutException {
     CompletableFuture<Void> done = new CompletableFuture<>();

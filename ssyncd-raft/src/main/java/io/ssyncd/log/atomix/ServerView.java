@@ -11,7 +11,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** What the outside is told of a Raft server, in words of the log rather than of Atomix. */
+/** Translates the state of the Atomix server into the terms of ssyncd's log interface. */
 final class ServerView {
   private final RaftContext context;
   private final BooleanSupplier waits;
@@ -19,8 +19,8 @@ final class ServerView {
   private final LongAccumulator completeTo = new LongAccumulator(Math::max, 0);
 
   /**
-   * @param waits whether the server has begun and has no place in a cluster yet
-   * @param ownSnapshot index of the newest snapshot that this process has taken itself
+   * @param waits whether the server has started but has not joined a cluster yet
+   * @param ownSnapshot the index of the latest snapshot that this process took itself
    */
   ServerView(RaftContext context, BooleanSupplier waits, LongSupplier ownSnapshot) {
     this.context = context;
@@ -28,7 +28,7 @@ final class ServerView {
     this.ownSnapshot = ownSnapshot;
   }
 
-  /** How it stands; on the server's thread. */
+  /** Returns the current role, leader and term. Must be called on the Raft thread. */
   View look() {
     RaftMember leader = context.getLeader();
     String name = leader == null ? null : leader.memberId().id();
@@ -36,9 +36,9 @@ final class ServerView {
   }
 
   /**
-   * Whoever knows of no leader looks for one: that is a candidate to the outside. A leader that
-   * hears of a newer term has that term, and perhaps its leader, before it changes its role: it
-   * leads no more.
+   * Maps an Atomix role to the reported role. A member that knows of no leader is reported as a
+   * candidate. A deposed leader learns the newer term before Atomix changes its role, so it is
+   * reported as the leader only while it is also the known leader.
    */
   private Role role(RaftServer.Role role, @Nullable String leader) {
     return switch (role) {
@@ -56,25 +56,27 @@ final class ServerView {
   }
 
   /**
-   * The last index up to which the table is complete; entries of Raft's own count too. From any
-   * thread.
+   * Returns the log index up to which the replicated state is complete, including Raft's internal
+   * entries. May be called from any thread.
    *
-   * @param tableIndex the last index that the table has seen
+   * @param tableIndex the last index applied to the state machine
    */
   long appliedIndex(long tableIndex) {
     long applied = context.getLastApplied();
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    // Atomix passes over entries that a snapshot holds and reads it in with the entry after it.
+    // Atomix counts the entries in a received snapshot as applied, but loads the snapshot only when
+    // it applies the next entry.
     boolean complete =
         snapshot == null
             || applied > snapshot.index()
             || snapshot.index() <= ownSnapshot.getAsLong();
-    // What was complete stays so: a snapshot that comes later only hides it.
+    // Keep the maximum, so that the reported index does not decrease while a received snapshot is
+    // waiting to be loaded.
     completeTo.accumulate(complete ? Math.max(applied, tableIndex) : tableIndex);
     return completeTo.get();
   }
 
-  /** Names of the members that vote. From any thread. */
+  /** Returns the names of the voting members. May be called from any thread. */
   List<String> voters() {
     return context.getCluster().getMembers().stream()
         .filter(member -> member.getType() == RaftMember.Type.ACTIVE)

@@ -12,19 +12,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The way of this member's entries into the log: a queue, one session with the cluster, and never
- * more than one request in flight.
+ * Queues this member's proposals and submits them through one Raft client session, with at most one
+ * request in flight.
  *
- * <p>The session numbers its commands and the cluster applies each number once, so a command can be
- * sent again after any doubt. The leader's counter of numbers is neither replicated nor
- * synchronised: with two requests in flight, or after a change of leader, it may lag and the next
- * command then waits for ever. Hence the single flight, and a keep-alive, which sets the counter,
- * before anything is sent to a leader that may be a new one.
+ * <p>The cluster applies each command sequence number once, so a command can always be retried
+ * (Ongaro's dissertation, section 6.3). Atomix's sequence counter on the leader is neither
+ * replicated nor synchronised. It can lag with concurrent requests or after a leader change, which
+ * blocks the next command forever. Requests are therefore sent one at a time, and a keep-alive
+ * resets the counter whenever the leader may have changed.
  *
- * <p>A command whose time is over may still be in a log. Before the next one is sent its session is
- * closed: in the order of the log it is then either applied before its successors or never.
+ * <p>A command that timed out may still be in a log. Its client session is closed before the next
+ * command is sent, so it is applied either before later commands or never.
  *
- * <p>All state belongs to one thread, the line's, but for {@link WaitingRoom}.
+ * <p>All state except the {@link WaitingRoom} is confined to the proposal thread.
  */
 final class SessionLine {
   private static final Logger log = LoggerFactory.getLogger(SessionLine.class);
@@ -32,7 +32,7 @@ final class SessionLine {
   private static final Duration TICK = Duration.ofMillis(25);
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-  /** An attempt that is not answered in this time is made again. */
+  /** A request is retried if no response arrives within this time. */
   private static final long ATTEMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
   private final LineRequests requests;
@@ -54,7 +54,7 @@ final class SessionLine {
   private long keptAt;
   private long notBefore;
 
-  /** What is in flight. */
+  /** The type of a Raft client request. */
   private enum Step {
     OPEN,
     KEEP_ALIVE,
@@ -63,11 +63,11 @@ final class SessionLine {
   }
 
   /**
-   * @param requests makes the requests
-   * @param thread the line's; shut down by its owner
-   * @param leaderKnown whether it is of any use to ask now
-   * @param maxWaiting how many operations may wait
-   * @param sessionTimeout after how long the cluster forgets the session
+   * @param requests sends the Raft client requests
+   * @param thread the proposal thread, which the caller shuts down
+   * @param leaderKnown whether a leader is known; no request is sent otherwise
+   * @param maxWaiting the capacity of the queue
+   * @param sessionTimeout the idle time after which the cluster expires the client session
    */
   SessionLine(
       LineRequests requests,
@@ -84,14 +84,17 @@ final class SessionLine {
     this.keepAliveNanos = sessionTimeout.toNanos() / 5;
   }
 
-  /** Looks after itself from here on. */
+  /** Starts the periodic task that handles timeouts, retries and keep-alives. */
   void begin() {
     var unused =
         thread.scheduleWithFixedDelay(
             this::tick, TICK.toMillis(), TICK.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** Puts an operation into the line. */
+  /**
+   * Queues an operation, and returns a future that completes when the operation is committed and
+   * applied.
+   */
   CompletableFuture<Answer.Done> submit(Operation operation) {
     switch (waiting.enter(operation)) {
       case SEATED -> execute(this::pump);
@@ -106,7 +109,9 @@ final class SessionLine {
     return operation.done;
   }
 
-  /** Another leader, or none: whatever is in flight with the old one is not waited for. */
+  /**
+   * Abandons the request in flight to the former leader, and retries as soon as a leader is known.
+   */
   void leaderChanged() {
     execute(
         () -> {
@@ -117,7 +122,7 @@ final class SessionLine {
         });
   }
 
-  /** Fails what waits and takes nothing more. */
+  /** Fails all pending operations, and rejects new ones. */
   void close(String why) {
     waiting.close(why).forEach(operation -> fail(operation, why));
     execute(
@@ -164,7 +169,7 @@ final class SessionLine {
       }
       pump();
     } catch (RuntimeException e) {
-      // An exception would end the ticking for good.
+      // An uncaught exception would cancel the periodic task permanently.
       log.error("The periodic check of pending proposals failed.", e);
     }
   }
@@ -288,8 +293,8 @@ final class SessionLine {
     session = 0;
     Operation operation = current;
     if (operation != null && operation.perhapsTaken) {
-      // An earlier attempt may have been applied before the session ended; a second session would
-      // apply it again.
+      // An earlier attempt may have been applied before the client session expired. A retry in a
+      // new session could apply the command twice.
       current = null;
       fail(operation, "the Raft client session was closed (" + gone.why() + ")");
     }
@@ -306,7 +311,10 @@ final class SessionLine {
     }
   }
 
-  /** Fails the current operation, and its session if the operation may be in a log. */
+  /**
+   * Fails the current operation. If the operation was already sent, its client session is closed
+   * too, so that it cannot be applied after later operations.
+   */
   private void giveUp(Operation operation, String why) {
     current = null;
     if (operation.attempts > 0 && session != 0) {

@@ -3,11 +3,11 @@ package io.ssyncd.log.atomix;
 import java.time.Duration;
 
 /**
- * How long nothing was heard by somebody who could have heard: time in which nobody looked is no
- * silence. A thread that was busy for seconds, as a server's is with what it applies after its
- * start, finds what others said meanwhile in its queue behind the look that tells it so.
+ * Measures the time without contact, and restarts when the checking thread itself was stalled.
+ * After a stall, such as while the log is replayed at startup, messages may be waiting in the
+ * thread's queue. The stall is therefore no evidence of lost contact.
  *
- * <p>Used by one thread.
+ * <p>Not thread-safe.
  */
 final class Silence {
   private final long patienceNanos;
@@ -16,11 +16,11 @@ final class Silence {
   private long lookedAt;
 
   /**
-   * Begins now.
+   * Starts the timer.
    *
-   * @param patience how long a silence is borne
-   * @param standstill from which time between two looks on nobody has looked
-   * @param now by the monotonic clock, nanoseconds
+   * @param patience the time without contact after which the timer expires
+   * @param standstill the gap between two checks above which the checking thread counts as stalled
+   * @param now the current {@link System#nanoTime}
    */
   Silence(Duration patience, Duration standstill, long now) {
     this.patienceNanos = patience.toNanos();
@@ -30,10 +30,10 @@ final class Silence {
   }
 
   /**
-   * One look.
+   * Updates the timer.
    *
-   * @param heard whether anything was heard of late
-   * @return whether it has been silent for longer than is borne
+   * @param heard whether there was recent contact, which restarts the timer
+   * @return whether the time without contact exceeds the timeout
    */
   boolean tooLong(boolean heard, long now) {
     if (heard || now - lookedAt > standstillNanos) {
@@ -43,7 +43,6 @@ final class Silence {
     return now - since > patienceNanos;
   }
 
-  /** It is counted from now on. */
   void beginAnew(long now) {
     since = now;
   }

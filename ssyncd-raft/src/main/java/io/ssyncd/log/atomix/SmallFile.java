@@ -14,15 +14,15 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A few bytes behind their checksum in a file that is replaced as a whole, and on the disk when a
- * call returns: after a loss of power there is the old content or the new one.
+ * A small checksummed file that is replaced atomically and synced to disk. After a power failure,
+ * it has either the old or the new content.
  */
 final class SmallFile {
   private final Path file;
   private final Path directory;
   private final int mostBytes;
 
-  /** The file of that name in the log's directory. */
+  /** Refers to the named file in the log directory, without accessing the disk. */
   SmallFile(Path directory, String name, int mostBytes) {
     this.directory = directory;
     this.file = directory.resolve(name);
@@ -34,9 +34,10 @@ final class SmallFile {
   }
 
   /**
-   * The content; null if there is no file.
+   * Returns the content, or null if the file does not exist.
    *
-   * @throws UncheckedIOException if the file cannot be read or is damaged; says the way out
+   * @throws UncheckedIOException if the file is unreadable or corrupt; the message explains how to
+   *     recover
    */
   byte @Nullable [] read() {
     try {
@@ -61,7 +62,7 @@ final class SmallFile {
     }
   }
 
-  /** Replaces the content. */
+  /** Replaces the content atomically, and syncs it to disk. */
   void write(byte[] content) {
     Path fresh = file.resolveSibling(file.getFileName() + ".new");
     ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
@@ -74,7 +75,7 @@ final class SmallFile {
     syncDirectory();
   }
 
-  /** Deletes the file if it is there. */
+  /** Deletes the file if it exists, and syncs the directory. */
   void delete() {
     try {
       if (Files.deleteIfExists(file)) {

@@ -17,16 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The snapshots that are found at a start, read to their end before Atomix believes them. Atomix
- * 3.1.12 (SnapshotDescriptor, FileSnapshot, RaftServiceManager) reads one when it applies the first
- * entry after it, logs what goes wrong and goes on without; and deletes one that is not marked as
- * complete.
+ * Verifies all snapshot files at startup, before Atomix uses them. Atomix 3.1.12
+ * (SnapshotDescriptor, FileSnapshot, RaftServiceManager) reads a snapshot only when it applies the
+ * next entry, and continues without it after an error. It also deletes any snapshot that is not
+ * marked as complete.
  *
- * <pre>
- * index (8), time (8), version (4), complete (1), to 64, length (4), services
- * service   length (4), id (8), type, name, configuration, id (8), type, name, index (8), time (8),
- *           sessions, {@link SnapshotFrame}
- * </pre>
+ * <p>With sizes in bytes, a file is {@code index (8), time (8), version (4), complete (1), padding
+ * to 64, length (4), services}. A service is {@code length (4), id (8), type, name, configuration,
+ * id (8), type, name, index (8), time (8), client sessions}, followed by a {@link SnapshotFrame}.
  */
 final class SnapshotCheck {
   private static final int HEADER_BYTES = 64;
@@ -47,7 +45,7 @@ final class SnapshotCheck {
   }
 
   /**
-   * Reads all that there are, and deletes what was never finished.
+   * Verifies every snapshot, and deletes unfinished temporary files.
    *
    * @throws LogRefusedException if the directory cannot be read
    */
@@ -59,7 +57,7 @@ final class SnapshotCheck {
         try {
           newest = Math.max(newest, read(file));
         } catch (IOException | RuntimeException e) {
-          // Atomix' buffers throw whatever they like at bytes that are no snapshot.
+          // Atomix's buffers can throw any runtime exception for corrupt input.
           damaged.put(file, String.valueOf(e.getMessage()));
           if (DiskErrors.isCauseOf(e)) {
             diskError =
@@ -73,12 +71,12 @@ final class SnapshotCheck {
     }
   }
 
-  /** Index of the newest one that can be read to its end; 0 if there is none. */
+  /** Returns the index of the newest valid snapshot, or 0 if there is none. */
   long newest() {
     return newest;
   }
 
-  /** Which files are damaged, and how; null if none is. */
+  /** Returns a description of the corrupt snapshot files, or null if there are none. */
   @Nullable String damage() {
     return damaged.isEmpty()
         ? null
@@ -87,7 +85,10 @@ final class SnapshotCheck {
             .collect(Collectors.joining("; "));
   }
 
-  /** Takes damaged ones out of Atomix' way: what they held is in the log and an older one. */
+  /**
+   * Renames corrupt snapshots so that Atomix ignores them. The caller has verified that the log and
+   * any older snapshot cover their content.
+   */
   void setAside() throws LogRefusedException {
     for (Map.Entry<Path, String> file : damaged.entrySet()) {
       Path aside = SnapshotFiles.damaged(file.getKey());
@@ -111,9 +112,10 @@ final class SnapshotCheck {
   }
 
   /**
-   * For a log that is incomplete without the snapshots that could not be read.
+   * Called when the log cannot be used without an unreadable snapshot.
    *
-   * @throws LogRefusedException if a disk error was the reason, so that no damage is proven
+   * @throws LogRefusedException if a disk error caused the read failure, because the snapshot may
+   *     then still be intact
    */
   void requireNoDiskError() throws LogRefusedException {
     if (diskError != null) {

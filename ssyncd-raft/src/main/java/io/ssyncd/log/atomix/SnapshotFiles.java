@@ -5,9 +5,9 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** How the files of snapshots are called. */
+/** Defines the file names of Raft snapshots. */
 final class SnapshotFiles {
-  /** The end of the name of one that counts, and of no other. */
+  /** The file name suffix that only complete snapshots have. */
   static final String SUFFIX = ".snapshot";
 
   private static final String GROWING = SUFFIX + ".new";
@@ -15,28 +15,31 @@ final class SnapshotFiles {
 
   private SnapshotFiles() {}
 
-  /** Where the snapshot of an index is. */
+  /** Returns the path of the complete snapshot with the given log index. */
   static Path of(Path directory, long index) {
     return directory.resolve(LogFiles.PREFIX + "-" + index + SUFFIX);
   }
 
-  /** Where it is until it is whole; {@code number} tells it from others of its index. */
+  /**
+   * Returns the temporary path to which a snapshot is written. {@code number} distinguishes
+   * snapshots with the same index.
+   */
   static Path growing(Path file, long number) {
     return file.resolveSibling(
         file.getFileName() + GROWING.substring(SUFFIX.length()) + "-" + number);
   }
 
-  /** Where one that cannot be read is set aside. */
+  /** Returns the path to which a corrupt snapshot is renamed. */
   static Path damaged(Path file) {
     return file.resolveSibling(file.getFileName() + DAMAGED);
   }
 
-  /** Deletes what a process before did not finish. */
+  /** Deletes the unfinished snapshots that an earlier process left behind. */
   static void deleteGrowing(Path directory) throws IOException {
     delete(directory, GROWING + "-*");
   }
 
-  /** Deletes those that were set aside: a newer one has taken their place. */
+  /** Deletes the quarantined corrupt snapshots, once a newer snapshot has superseded them. */
   static void deleteDamaged(Path directory) throws IOException {
     delete(directory, SUFFIX + DAMAGED);
   }

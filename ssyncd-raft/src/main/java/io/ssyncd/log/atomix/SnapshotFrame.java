@@ -9,16 +9,19 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 
 /**
- * How a snapshot of the table lies inside Atomix' own: a header (magic, version, last index), then
- * chunks of {@code length, checksum of all so far, bytes}, then an empty chunk with the total. A
- * snapshot that is empty, cut or flipped is found out before or while it is read. From version 2 on
- * the bytes begin with the members: a length and a {@link Roster}.
+ * The format of ssyncd's state within an Atomix snapshot. A header (magic, version, last index) is
+ * followed by chunks of {@code length, running checksum, bytes}, and then by an empty chunk with
+ * the total size. This detects empty, truncated and corrupt snapshots. Since version 2, the payload
+ * starts with a length-prefixed {@link Roster}.
  */
 final class SnapshotFrame {
-  /** Largest chunk. */
+  /** The maximum payload size of one checksummed chunk. */
   static final int CHUNK_BYTES = 64 * 1024;
 
-  /** So much is synced at once: the syncs of the log, on the same disk, wait for a longer one. */
+  /**
+   * The snapshot is synced after each this many bytes, because one large sync would delay Raft log
+   * syncs on the same disk.
+   */
   private static final int SYNC_BYTES = 16 * CHUNK_BYTES;
 
   private static final int MAGIC = 0x73737964;
@@ -28,7 +31,7 @@ final class SnapshotFrame {
 
   private SnapshotFrame() {}
 
-  /** Writes the header; the last index is the state machine's. */
+  /** Writes the header with the last index that the state machine has applied. */
   static void writeHeader(BufferOutput<?> to, long lastIndex) {
     to.writeInt(MAGIC);
     to.writeInt(VERSION);
@@ -36,14 +39,14 @@ final class SnapshotFrame {
   }
 
   /**
-   * What a header says.
+   * The decoded header of a snapshot.
    *
-   * @param hasMembers whether the bytes begin with the members
-   * @param lastIndex the state machine's
+   * @param hasMembers whether the payload starts with the member list
+   * @param lastIndex the last index that the state machine had applied
    */
   record Header(boolean hasMembers, long lastIndex) {}
 
-  /** Reads the header. */
+  /** Reads the header, and validates its magic number and version. */
   static Header readHeader(BufferInput<?> from) throws IOException {
     if (from.remaining() < HEADER_BYTES) {
       throw new IOException(
@@ -66,7 +69,8 @@ final class SnapshotFrame {
   }
 
   /**
-   * Cuts what is written into chunks. {@link #close} writes the end: without it nobody reads it.
+   * Splits the written bytes into checksummed chunks. {@link #close} writes the end marker, without
+   * which the snapshot is invalid.
    */
   static final class Writer extends OutputStream {
     private final BufferOutput<?> to;
@@ -119,7 +123,10 @@ final class SnapshotFrame {
       }
     }
 
-    /** Ends the frame. Not for a frame whose writer failed. */
+    /**
+     * Writes the end marker. Must not be called after a write failure, because the marker declares
+     * the snapshot complete.
+     */
     @Override
     public void close() {
       flushChunk();
@@ -133,7 +140,10 @@ final class SnapshotFrame {
     }
   }
 
-  /** Gives out what {@link Writer} took, each chunk only after its checksum agreed. */
+  /**
+   * Reads the output of {@link Writer}, and verifies each chunk's checksum before it returns the
+   * chunk's bytes.
+   */
   static final class Reader extends InputStream {
     private final BufferInput<?> from;
     private final CRC32C checksum = new CRC32C();
@@ -166,7 +176,7 @@ final class SnapshotFrame {
       return part;
     }
 
-    /** Reads what is left, so that the end is verified too. */
+    /** Skips the remaining bytes, so that all checksums and the end marker are verified. */
     void drain() throws IOException {
       while (available(1)) {
         position = chunk.length;

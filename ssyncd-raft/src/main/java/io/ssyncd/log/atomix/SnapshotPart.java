@@ -8,17 +8,17 @@ import io.atomix.storage.buffer.HeapBuffer;
 import io.atomix.utils.serializer.Serializer;
 
 /**
- * A service as it was at one moment, as Atomix reads it back: length, id, type, name,
- * configuration, then its own part. What Atomix knows of it is small, and in memory already.
+ * A point-in-time snapshot of one Atomix service, in the format that Atomix restores: length, ID,
+ * type, name, configuration and state. Atomix's own metadata is small and is buffered in memory.
  */
 final class SnapshotPart {
   private final byte[] head;
   private final Replica.Moment table;
 
-  /** On the thread that applies. */
+  /** Captures the service's state. Must be called on the state machine's thread. */
   SnapshotPart(RaftServiceContext service, Replica replica, Snapshot snapshot) {
     try (HeapBuffer buffer = HeapBuffer.allocate(4096, Integer.MAX_VALUE)) {
-      // Not closed: that would end the snapshot's file.
+      // Do not close this writer, because that would finalise the snapshot file.
       SnapshotWriter writer = new SnapshotWriter(buffer, snapshot);
       writer.writeLong(service.serviceId().id());
       writer.writeString(service.serviceType().name());
@@ -33,7 +33,7 @@ final class SnapshotPart {
     }
   }
 
-  /** On any thread. */
+  /** Writes the captured state with a length prefix. May be called from any thread. */
   void writeTo(Buffer to) {
     int start = to.position();
     to.writeInt(0);

@@ -26,27 +26,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes snapshots and drops the log before them, so that the log is bounded: a snapshot is taken
- * once the files of the log hold more than a bound and more than the last snapshot, which also
- * bounds the writing to twice the log's.
+ * Takes snapshots and compacts the Raft log (Raft paper, section 7). A snapshot is due when the log
+ * exceeds both a threshold and the size of the last snapshot. This limits total writes to twice the
+ * log's volume.
  *
- * <p>The thread that applies only notes what the state is; another one writes it into a file while
- * entries go on being applied. It counts only when that is whole and has its name, see {@link
- * SyncedSnapshots}. It gets it when the next entry has been applied, since Atomix reads a snapshot
- * back in when it is about to apply the entry after it, and when the members in reach have gone
- * past it, since it sends them a snapshot instead of the few entries they lack otherwise.
+ * <p>The state machine's thread only captures the state, and a writer thread saves it while entries
+ * continue to be applied. A snapshot takes effect when it is finalised by a rename, see {@link
+ * SyncedSnapshots}. Finalising waits until the next entry is applied, because Atomix would
+ * otherwise reload the snapshot. It also waits until reachable followers have passed the snapshot's
+ * index, because Atomix would otherwise send them the snapshot instead of a few entries.
  *
- * <p>Runs on the server's thread, but for {@link #note}, which is on the one that applies, for
- * writing and naming, which have their own, and for {@link #now} and {@link #end}, which are for
- * any.
+ * <p>Runs on the Raft thread, except that {@link #note} runs on the state machine's thread and file
+ * I/O on the writer thread. Any thread may call {@link #now} and {@link #end}.
  */
 final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
 
-  /** How long the other members and the next entry are waited for. */
+  /**
+   * The maximum time for which finalising a snapshot waits for the next entry and for followers to
+   * catch up.
+   */
   private static final long RIPE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** How long the end waits for a snapshot that is being written. */
+  /** The maximum time for which shutdown waits for a snapshot that is being written. */
   private static final long END_SECONDS = 10;
 
   private final RaftContext context;
@@ -68,8 +70,8 @@ final class SnapshotTaker {
   private record Taken(Snapshot snapshot, long bytes, long at) {}
 
   /**
-   * @param files the directory of log and snapshots
-   * @param boundBytes above which a snapshot is taken
+   * @param files the directory with the log segments and snapshots
+   * @param boundBytes the log size above which a snapshot is taken
    */
   SnapshotTaker(RaftContext context, Replica replica, LogFiles files, long boundBytes, Halt halt) {
     this.context = context;
@@ -88,7 +90,10 @@ final class SnapshotTaker {
     writer.allowCoreThreadTimeOut(true);
   }
 
-  /** Looks whether there is anything to do. */
+  /**
+   * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
+   * requested.
+   */
   void tick() {
     Taken ripening = taken;
     if (ripening != null) {
@@ -102,11 +107,11 @@ final class SnapshotTaker {
   }
 
   /**
-   * Takes a snapshot soon, whatever the log's size.
+   * Requests a snapshot regardless of the log's size.
    *
-   * @param nudge puts an entry into the log, so that a snapshot of an idle log becomes ripe
-   * @return done once a snapshot that is taken after this call counts, and the log before is gone;
-   *     or fails with {@link LogUnavailableException} if the log ends before
+   * @param nudge appends an entry, which an idle log needs before the snapshot can be finalised
+   * @return completes when a snapshot started after this call is finalised and the log is
+   *     compacted; fails with {@link LogUnavailableException} if the log closes first
    */
   CompletableFuture<Void> now(Runnable nudge) {
     CompletableFuture<Void> done = new CompletableFuture<>();
@@ -121,11 +126,11 @@ final class SnapshotTaker {
 
   private void wanted(CompletableFuture<Void> done, Runnable nudge) {
     onTaken = nudge;
-    // One that is under way began before this was asked for.
+    // A snapshot in progress predates this request, so the caller must wait for the next one.
     (writing || taken != null ? waitingForNext : waiting).add(done);
   }
 
-  /** The log has ended: nobody waits for a snapshot any more. */
+  /** Fails all pending snapshot requests, and waits for the writer thread to stop. */
   void end() {
     ended = true;
     LogUnavailableException why = new LogUnavailableException("the Raft log is closed");
@@ -142,7 +147,9 @@ final class SnapshotTaker {
     }
   }
 
-  /** Index of the newest snapshot that this process has taken itself; 0 if none. */
+  /**
+   * Returns the index of the latest snapshot that this process took itself, or 0 if it took none.
+   */
   long ownIndex() {
     return ownIndex;
   }
@@ -158,14 +165,17 @@ final class SnapshotTaker {
     context.getServiceManager().executor().execute(this::note);
   }
 
-  /** On the thread that applies: nothing changes meanwhile. */
+  /**
+   * Captures the state for a snapshot. Runs on the state machine's thread, so no entry is applied
+   * meanwhile.
+   */
   private void note() {
     halt.check();
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // Atomix calls entries applied that a snapshot holds, and reads that one in with the entry
-      // after it: until then the table is not what the index says.
+      // The current snapshot already covers this index. The in-memory state may even be older,
+      // because Atomix loads a received snapshot only when it applies the next entry.
       hand(this::nothingNew, context.getThreadContext());
       return;
     }
@@ -182,7 +192,7 @@ final class SnapshotTaker {
     }
   }
 
-  /** Runs on the thread that writes what may take long. */
+  /** Runs a slow task on the snapshot writer thread, and halts the member if the task fails. */
   private void aside(Runnable task, String failure) {
     hand(
         () -> {
@@ -197,7 +207,7 @@ final class SnapshotTaker {
         writer);
   }
 
-  /** Lets another thread go on, unless the log has ended. */
+  /** Submits a task to an executor, and drops the task if the executor has been shut down. */
   private static void hand(Runnable task, Executor to) {
     try {
       to.execute(task);
@@ -219,7 +229,10 @@ final class SnapshotTaker {
     }
   }
 
-  /** There is one of this index or a newer one already. */
+  /**
+   * Completes the pending requests without a new snapshot, because the current one already covers
+   * the last applied index.
+   */
   private void nothingNew() {
     writing = false;
     release();
@@ -255,7 +268,8 @@ final class SnapshotTaker {
     writing = true;
     aside(
         () -> {
-          // On the disk when this returns: then the log that it replaces may go.
+          // This call returns only when the snapshot is durable, so the log can safely be compacted
+          // afterwards.
           one.snapshot.complete();
           ownIndex = one.snapshot.index();
           hand(() -> compact(one), context.getThreadContext());

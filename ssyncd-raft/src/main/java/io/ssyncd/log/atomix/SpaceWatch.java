@@ -9,8 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks at the free space again and again: warns when it gets low, and ends the member in good
- * order when it is gone, leadership handed on first. Atomix would go on leading and answer nobody.
+ * Periodically checks the free disk space, and warns when it is low. Below the minimum, it
+ * transfers leadership and stops the member. With a full disk, Atomix would remain the leader
+ * without responding to requests.
  */
 final class SpaceWatch implements Runnable {
   private static final Logger log = LoggerFactory.getLogger(SpaceWatch.class);
@@ -22,7 +23,7 @@ final class SpaceWatch implements Runnable {
   private volatile Optional<String> low = Optional.empty();
 
   /**
-   * @param handOver tries to make another member lead; may take seconds
+   * @param handOver tries to transfer leadership to another member, and may block for seconds
    */
   SpaceWatch(FreeSpace space, Runnable handOver, Halt halt) {
     this.space = space;
@@ -30,7 +31,7 @@ final class SpaceWatch implements Runnable {
     this.halt = halt;
   }
 
-  /** What an operator should know while there is still time; empty for nothing. */
+  /** Returns the current warning about low disk space, or empty if there is enough space. */
   Optional<String> low() {
     return low;
   }

@@ -18,8 +18,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * What this member is in its cluster: whether it has a place at all, whether it may vote and stand.
- * Asked by {@link GuardedProtocol} on any thread; looks on the server's.
+ * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
+ * holds the guards that {@link GuardedProtocol} uses. The methods that return futures may be called
+ * from any thread, and do their work on the Raft thread.
  */
 final class Standing {
   private final RaftContext context;
@@ -35,8 +36,8 @@ final class Standing {
   private final LeaderStickiness stickiness;
 
   /**
-   * @param outside whether the others say that this member is none
-   * @param news hears what members are told
+   * @param outside whether this member has been removed from the member list
+   * @param news sends new commit indexes to the followers
    */
   Standing(
       RaftContext context,
@@ -99,13 +100,19 @@ final class Standing {
     return last == null ? LastEntry.EMPTY : new LastEntry(last.entry().term(), last.index());
   }
 
-  /** On the server's thread. */
+  /**
+   * Returns whether this member is in the member list, and its log reaches both its snapshot and
+   * any catch-up target. Must be called on the Raft thread.
+   */
   boolean mayStand() {
     LastEntry end = end();
     return !outside.getAsBoolean() && end.index() >= snapshotIndex() && lostLog.mayStand(end);
   }
 
-  /** See {@link LeaderStickiness#rejection}. */
+  /**
+   * Returns a rejection for a pre-vote if the leader was recently in contact, see {@link
+   * LeaderStickiness#rejection}.
+   */
   CompletableFuture<Optional<PollResponse>> preVoteRejection() {
     return onServer(stickiness::rejection);
   }
@@ -116,16 +123,19 @@ final class Standing {
   }
 
   /**
-   * What the snapshot holds is committed, and this member's log may end before it: because it was
-   * just sent the snapshot, or because the power went when the log was begun anew after it. Nobody
-   * leads without it.
+   * Returns the index of the current snapshot, or 0 without one. A candidate's log must reach this
+   * index, because the snapshot's entries are committed (Raft paper, section 5.4.1). The local log
+   * can end earlier just after a snapshot is received, or after a power failure during a log reset.
    */
   private long snapshotIndex() {
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
     return snapshot == null ? 0 : snapshot.index();
   }
 
-  /** A follower's part: goes by the configuration as soon as it is in the log. */
+  /**
+   * Makes a follower use a Raft configuration as soon as it is appended, without waiting for the
+   * commit (Raft paper, section 6).
+   */
   CompletableFuture<AppendResponse> appended(AppendRequest request, AppendResponse answer) {
     if (!ok(answer) || !answer.succeeded() || !Configurations.isIn(request.entries())) {
       return CompletableFuture.completedFuture(answer);
@@ -138,10 +148,9 @@ final class Standing {
   }
 
   /**
-   * Whether a leader of this term is one to follow; who led or stood until now does so from here
-   * on. Atomix' leader steps down for votes and entries of a newer term only: told who the members
-   * are, or sent a snapshot, it takes over the term and leads on in it, beside the one that was
-   * elected.
+   * Returns false for a leader with an outdated term. Otherwise a local leader or candidate steps
+   * down (Raft paper, section 5.1). Without this, an Atomix leader that receives a configure or
+   * snapshot request adopts the newer term but remains a second leader.
    */
   CompletableFuture<Boolean> follows(long term) {
     return onServer(
@@ -168,7 +177,10 @@ final class Standing {
         });
   }
 
-  /** The leader's part: a follower that was emptied has to be sent the snapshot again. */
+  /**
+   * Handles a follower's append response on the leader. If the follower has lost its data, the
+   * snapshot is sent again.
+   */
   CompletableFuture<AppendResponse> answered(MemberId member, AppendResponse answer) {
     if (!ok(answer) || answer.succeeded()) {
       return CompletableFuture.completedFuture(answer);

@@ -15,11 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A snapshot in a file of Atomix' format, see {@link SnapshotCheck}, that is written and synced
- * under a name of its own and gets its final one when it counts: a file of the final name is whole,
- * whenever the power goes.
+ * A snapshot in Atomix's file format (see {@link SnapshotCheck}) that is written and synced under a
+ * temporary name, and then renamed. A file with the final name is therefore always complete, even
+ * after a power failure.
  *
- * <p>Written by one thread at a time; once it counts, read by any.
+ * <p>One thread at a time may write the snapshot. Once it is complete, any thread may read it.
  */
 final class SyncedSnapshot extends Snapshot {
   private static final Logger log = LoggerFactory.getLogger(SyncedSnapshot.class);
@@ -38,8 +38,8 @@ final class SyncedSnapshot extends Snapshot {
   private volatile boolean settled;
 
   /**
-   * @param file its final name
-   * @param number tells it from others of this index that this process writes
+   * @param file the final path of the snapshot
+   * @param number distinguishes the temporary files of snapshots with the same index
    */
   SyncedSnapshot(
       SnapshotDescriptor descriptor,
@@ -69,15 +69,15 @@ final class SyncedSnapshot extends Snapshot {
   }
 
   /**
-   * Halts the member when one cannot be written: after a failure Atomix would be sent the last part
-   * of it again, and put it behind the same part.
+   * Halts the member if a snapshot write fails. Otherwise the leader would resend the last chunk,
+   * and Atomix would append it a second time.
    */
   private final class Writer extends SnapshotWriter {
     Writer(Buffer to) {
       super(to, SyncedSnapshot.this);
     }
 
-    /** How Atomix writes one that it was sent. */
+    /** Atomix calls this method to store a snapshot chunk received from the leader. */
     @Override
     public SnapshotWriter write(byte[] bytes, int offset, int length) {
       halt.check();
@@ -102,7 +102,7 @@ final class SyncedSnapshot extends Snapshot {
     return halt.now("cannot save the snapshot at index " + index() + ": " + cause, cause);
   }
 
-  /** Syncs the bytes; that they are all there is said by the name later. */
+  /** Writes the header and syncs the file. Only the later rename marks the snapshot as complete. */
   @Override
   protected void closeWriter(SnapshotWriter writer) {
     Buffer buffer = writer.buffer();
@@ -123,7 +123,7 @@ final class SyncedSnapshot extends Snapshot {
     return this;
   }
 
-  /** Gives the file its final name. */
+  /** Renames the temporary file to its final name, and syncs the directory. */
   void settle() {
     halt.check();
     try {
@@ -149,7 +149,7 @@ final class SyncedSnapshot extends Snapshot {
     return true;
   }
 
-  /** Called for one that does not count, or does no longer. */
+  /** Deletes the file of a snapshot that was abandoned or superseded. */
   @Override
   public void delete() {
     try {

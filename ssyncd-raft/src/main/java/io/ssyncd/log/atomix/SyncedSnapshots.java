@@ -9,13 +9,12 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshots of a member, its own and those that a leader sends: one counts only when it is
- * whole, and survives a loss of power, its name included; the one before it is deleted only then.
+ * Stores this member's snapshots, whether taken locally or received from the leader. A snapshot
+ * becomes current only when it is complete and durable, and the previous one is deleted only then.
  *
- * <p>Atomix 3.1.12 writes a snapshot under its final name. If there is one of this index that is
- * not finished, as when a member is about to finish its own and is sent the leader's, the second
- * ends up behind what is left of the first; and whichever is finished last is deleted as a
- * duplicate, which it shares its file with. And it remembers each one that it ever had.
+ * <p>Atomix 3.1.12 writes directly to the final file name. A local and a received snapshot with the
+ * same index would then corrupt each other, and the shared file would be deleted as a duplicate.
+ * Atomix also keeps a reference to every past snapshot.
  *
  * <p>Thread-safe.
  */
@@ -25,13 +24,16 @@ final class SyncedSnapshots extends SnapshotStore {
   private final Halt halt;
   private final AtomicLong number = new AtomicLong();
 
-  /** Not set here: Atomix' constructor has done so by then. */
+  /**
+   * This field must have no initialiser, because Atomix's superclass constructor has already set
+   * it.
+   */
   private volatile @Nullable Snapshot current;
 
   /**
-   * Reads what is there.
+   * Loads the existing snapshots.
    *
-   * @param names makes new names in the directory last
+   * @param names syncs the directory, so that renames survive a power failure
    */
   SyncedSnapshots(RaftStorage storage, Syncer.Disk names, Halt halt) {
     super(storage);
@@ -67,7 +69,10 @@ final class SyncedSnapshots extends SnapshotStore {
     return now != null && now.index() == index ? now : null;
   }
 
-  /** Also called by the constructor above, with what is there. */
+  /**
+   * Makes a snapshot current unless it is outdated. The superclass constructor also calls this for
+   * each existing snapshot.
+   */
   @Override
   protected synchronized void completeSnapshot(Snapshot snapshot) {
     Snapshot before = current;
@@ -86,7 +91,10 @@ final class SyncedSnapshots extends SnapshotStore {
     }
   }
 
-  /** What {@link SyncedSnapshot#complete} cannot call itself. */
+  /**
+   * Gives {@link SyncedSnapshot#complete} access to the protected method that makes a snapshot
+   * current.
+   */
   void count(SyncedSnapshot snapshot) {
     completeSnapshot(snapshot);
   }

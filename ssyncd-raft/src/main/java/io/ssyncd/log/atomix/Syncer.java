@@ -6,8 +6,9 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets nothing be acknowledged before it is on the disk. Whoever asks while a sync runs shares the
- * next one, so that many acknowledgements cost one. Atomix' own {@code flushOnCommit} does nothing.
+ * Syncs the Raft log to disk before entries are acknowledged (Raft paper, Figure 2). All callers
+ * that arrive during a sync share the next one (group commit). This class is needed because
+ * Atomix's {@code flushOnCommit} has no effect.
  *
  * <p>Thread-safe.
  */
@@ -22,17 +23,20 @@ final class Syncer {
   private @Nullable CompletableFuture<Void> running;
   private @Nullable CompletableFuture<Void> next;
 
-  /** Makes what was written so far survive a loss of power. */
+  /** Syncs all previous log writes to disk, so that they survive a power failure. */
   @FunctionalInterface
   interface Disk {
     void sync() throws IOException;
 
-    /** Says, between syncs, that the log is about to be cut or begun anew: any file may change. */
+    /**
+     * Called between syncs before the log is truncated or reset, after which any segment may have
+     * changed.
+     */
     default void cut() {}
   }
 
   /**
-   * @param disk null if the operating system's memory is durable enough
+   * @param disk syncs the log segments, or null if fsync is disabled
    * @param thread runs the syncs, one at a time
    */
   Syncer(@Nullable Disk disk, Executor thread, Halt halt, LogCounters counters) {
@@ -40,16 +44,17 @@ final class Syncer {
     this.thread = thread;
     this.halt = halt;
     this.counters = counters;
-    // What a process that was killed left behind may never have reached the disk.
+    // Start dirty, because the writes of a previous process that was killed may not have reached
+    // the disk.
     this.dirty = disk != null;
   }
 
-  /** Says that something was written to the log. */
+  /** Records that the log has changes that are not synced yet. */
   synchronized void written() {
     dirty = disk != null;
   }
 
-  /** Done once all that was written before this call is on the disk. */
+  /** Returns a future that completes when all log writes before this call are on disk. */
   synchronized CompletableFuture<Void> kept() {
     if (!dirty) {
       return running == null ? DONE : running;
@@ -74,7 +79,8 @@ final class Syncer {
     @Nullable Throwable error = sync();
     synchronized (this) {
       running = null;
-      // A member that is about to halt may be asked again for what was to be synced now.
+      // Stay dirty after a failure, so that a request that arrives before the member halts is not
+      // acknowledged as synced.
       dirty |= error != null;
     }
     if (mine == null) {
@@ -99,7 +105,8 @@ final class Syncer {
     } catch (Halt.HaltedError e) {
       return e;
     } catch (IOException | RuntimeException e) {
-      // After a failed sync nobody knows what is on the disk: a second one may say yes wrongly.
+      // Do not retry a failed fsync: the disk's content is unknown, and a second fsync could
+      // falsely report success.
       return halt.now("cannot sync the Raft log to disk: " + e, e);
     }
   }

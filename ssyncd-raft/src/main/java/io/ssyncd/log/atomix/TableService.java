@@ -7,15 +7,21 @@ import io.atomix.primitive.service.BackupOutput;
 import io.atomix.primitive.service.Commit;
 import io.atomix.primitive.service.ServiceExecutor;
 
-/** Atomix' view of the {@link Replica}: raw bytes in, raw bytes out, no serializer of records. */
+/**
+ * The Atomix service that forwards operations to the {@link Replica}. Arguments and results are raw
+ * bytes, so Atomix never serialises records.
+ */
 final class TableService extends AbstractPrimitiveService<Object> {
-  /** Hands an entry to the state machine. */
+  /** The operation that applies an entry to the state machine. */
   static final OperationId APPLY = OperationId.command("a");
 
-  /** Changes nothing; answers with the last index that the state machine has seen. */
+  /**
+   * The read barrier operation. It changes nothing and returns the last index applied to the state
+   * machine.
+   */
   static final OperationId BARRIER = OperationId.command("b");
 
-  /** Changes the members; see {@link RosterChange}. */
+  /** The operation that applies a {@link RosterChange} to the member list. */
   static final OperationId MEMBERS = OperationId.command("m");
 
   private final Replica replica;

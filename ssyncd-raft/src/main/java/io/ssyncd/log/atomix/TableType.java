@@ -14,13 +14,19 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 
-/** The one type of service that this cluster runs, and the registry that knows only it. */
+/**
+ * The only Atomix service type that ssyncd runs. It also serves as a registry that contains only
+ * this type.
+ */
 @SuppressWarnings("rawtypes")
 final class TableType implements PrimitiveType, PrimitiveTypeRegistry {
-  /** Name of the type, and of its only service. In the log: never to be changed. */
+  /**
+   * The name of the service type and of its only instance. It is stored in the Raft log and must
+   * never change.
+   */
   static final String NAME = "table";
 
-  /** What its only service is configured with: nothing. */
+  /** The serialised service configuration, which is empty. */
   static final byte[] CONFIG =
       Serializer.using(RaftTypes.CONFIGURATION).encode(new ServiceConfig());
 
@@ -31,8 +37,8 @@ final class TableType implements PrimitiveType, PrimitiveTypeRegistry {
   }
 
   /**
-   * Whether a session is asked for that there can be. Another configuration would be read by each
-   * member that applies this, whatever lengths it names.
+   * Returns whether a client session request names the only valid service and configuration. Every
+   * member would deserialise any other configuration without length checks.
    */
   static boolean has(OpenSessionRequest session) {
     return NAME.equals(session.serviceName()) && Arrays.equals(CONFIG, session.serviceConfig());

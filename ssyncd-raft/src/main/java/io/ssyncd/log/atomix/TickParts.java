@@ -8,9 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the server looks after many times a second, in parts that do not depend on each other: each
- * is run at every tick, whatever those before it threw. A part that fails is said the first time
- * and once a minute at most from then on, and counted each time. All on the server's thread.
+ * Runs the Raft server's independent periodic tasks on the Raft thread. A failing task does not
+ * prevent the later ones. Every failure is counted, but is logged at most once a minute per task.
  */
 final class TickParts {
   private static final Logger log = LoggerFactory.getLogger(TickParts.class);
@@ -21,25 +20,25 @@ final class TickParts {
   private record Part(String name, Runnable task, RepeatedFailure failures) {}
 
   /**
-   * None yet.
+   * Creates an empty task list.
    *
-   * @param failed counts parts that failed
+   * @param failed incremented for each failure of a task
    */
   TickParts(LongAdder failed) {
     this.failed = failed;
   }
 
   /**
-   * Adds a part, which is run after those before it.
+   * Adds a task that runs after the previously added ones.
    *
-   * @param name of it, for the log
+   * @param name the task's name for log messages
    */
   TickParts add(String name, Runnable task) {
     parts.add(new Part(name, task, new RepeatedFailure()));
     return this;
   }
 
-  /** Runs them all. A member that has halted halts again, and that leaves this call. */
+  /** Runs all tasks once. Only the error that signals a halted member is propagated. */
   void run() {
     for (Part part : parts) {
       try {
@@ -47,7 +46,7 @@ final class TickParts {
       } catch (Halt.HaltedError e) {
         throw e;
       } catch (RuntimeException | Error e) {
-        // Whatever leaves a tick ends the ticking for good.
+        // An uncaught exception would cancel the periodic tick permanently.
         failed.increment();
         long times = part.failures().toSay(System.nanoTime());
         if (times > 0) {

@@ -4,11 +4,11 @@ import io.ssyncd.log.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a server thinks of its cluster at one moment.
+ * An immutable copy of a Raft server's role, leader and term.
  *
- * @param role its role
- * @param leader who leads; null if it knows of nobody
- * @param term the term of both
+ * @param role the local member's role
+ * @param leader the leader's name, or null if no leader is known
+ * @param term the current term
  */
 record View(Role role, @Nullable String leader, long term) {
   static final View NONE = new View(Role.INACTIVE, null, 0);

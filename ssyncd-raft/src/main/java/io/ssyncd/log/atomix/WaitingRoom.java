@@ -7,27 +7,29 @@ import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The operations that wait for the one in flight; bounded. Thread-safe. */
+/**
+ * A bounded queue of the operations that have not been sent to the Raft server yet. Thread-safe.
+ */
 final class WaitingRoom {
   private final Deque<Operation> waiting = new ArrayDeque<>();
   private final int seats;
   private @Nullable String closed;
 
   /**
-   * @param seats how many may wait
+   * @param seats the maximum number of queued operations
    */
   WaitingRoom(int seats) {
     this.seats = seats;
   }
 
-  /** What became of somebody who wanted to wait. */
+  /** The result of trying to add an operation to the queue. */
   enum Entry {
     SEATED,
     FULL,
     CLOSED
   }
 
-  /** Lets an operation in: behind the others, or before them if it is urgent. */
+  /** Adds an operation to the back of the queue, or to the front if it is urgent. */
   synchronized Entry enter(Operation operation) {
     if (closed != null) {
       return Entry.CLOSED;
@@ -43,12 +45,12 @@ final class WaitingRoom {
     return Entry.SEATED;
   }
 
-  /** The next one; null if nobody waits. */
+  /** Removes and returns the first operation, or returns null if the queue is empty. */
   synchronized @Nullable Operation next() {
     return waiting.pollFirst();
   }
 
-  /** Removes and returns those whose time is over. */
+  /** Removes and returns the operations whose deadline has passed. */
   synchronized List<Operation> overdue(long now) {
     List<Operation> late = new ArrayList<>();
     for (Iterator<Operation> each = waiting.iterator(); each.hasNext(); ) {
@@ -57,14 +59,14 @@ final class WaitingRoom {
         each.remove();
         late.add(operation);
       } else if (!operation.urgent) {
-        // Those behind came later.
+        // The remaining operations were queued later, so their deadlines have not passed either.
         break;
       }
     }
     return late;
   }
 
-  /** Lets nobody in any more; returns those who waited. */
+  /** Rejects all further operations, and removes and returns the queued ones. */
   synchronized List<Operation> close(String why) {
     if (closed == null) {
       closed = why;
@@ -74,7 +76,7 @@ final class WaitingRoom {
     return left;
   }
 
-  /** Why it is closed; null if it is open. */
+  /** Returns why the queue was closed, or null if it is open. */
   synchronized @Nullable String closed() {
     return closed;
   }

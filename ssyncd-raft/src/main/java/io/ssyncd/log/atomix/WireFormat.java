@@ -8,9 +8,9 @@ import io.atomix.utils.serializer.Namespace;
 import io.atomix.utils.serializer.Serializer;
 
 /**
- * How Raft's own messages are written. Atomix registers all of them but the two of a leadership
- * transfer, so that every transfer fails; they are added here. The number is part of the protocol
- * between releases. What is read comes from others: see {@link MessageInput}.
+ * Serialises Raft messages. Atomix does not register the leadership transfer request and response,
+ * which makes every transfer fail, so this class adds them. Their type IDs are part of the protocol
+ * between releases. Incoming messages are untrusted, see {@link MessageInput}.
  */
 final class WireFormat implements Serializer {
   private static final int FIRST_OWN_ID = 1000;
@@ -45,7 +45,8 @@ final class WireFormat implements Serializer {
   public <T> T decode(byte[] bytes) {
     Kryo kryo = readers.borrow();
     T message = (T) kryo.readClassAndObject(new MessageInput(bytes));
-    // One that has failed is not used again: it may keep parts of what it was reading.
+    // Return the Kryo instance to the pool only on success, because a failed read may leave partial
+    // state in it.
     readers.release(kryo);
     return message;
   }

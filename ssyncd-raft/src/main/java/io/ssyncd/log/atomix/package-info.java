@@ -1,8 +1,9 @@
 /**
- * The log on Atomix Raft: the only package that knows Atomix.
+ * Implements the replicated log on Atomix Raft. No other package depends on Atomix. Start with
+ * {@link io.ssyncd.log.atomix.AtomixLog}.
  *
  * <p>Log segments are memory-mapped, and reading a segment while it is deleted crashes the process.
- * All log reads therefore run on the Raft server's thread, in parts of 256 KiB so that heartbeats
+ * All log reads therefore run on the Raft server's thread, in slices of 256 KiB so that heartbeats
  * are not delayed.
  *
  * <p>The project should switch from Atomix to Ratis in any of these cases:

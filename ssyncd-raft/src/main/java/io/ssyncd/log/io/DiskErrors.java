@@ -14,14 +14,16 @@ import org.jspecify.annotations.Nullable;
  * Recognises errors of the disk or the file system, after which a retry can succeed. A wrong path,
  * missing permissions and damaged contents are not such errors.
  *
- * <p>Java does not expose {@code errno}, and the C library translates its messages, so the type and
- * the origin of an exception decide wherever they can.
+ * <p>Java does not expose {@code errno}, and the C library translates its messages. The
+ * classification therefore relies on an exception's type and origin where possible.
  */
 public final class DiskErrors {
-  /** Causes can form a cycle. */
+  /** Limits the walk along an exception's cause chain, which can contain a cycle. */
   private static final int MAX_CAUSES = 32;
 
-  /** Mistakes in a path for which Java has no exception class. */
+  /**
+   * The operating system's messages for path errors that have no dedicated Java exception class.
+   */
   private static final List<String> WRONG_PATH =
       List.of(
           "Is a directory",
@@ -32,7 +34,7 @@ public final class DiskErrors {
 
   private DiskErrors() {}
 
-  /** Whether the exception or one of its causes is a disk error. */
+  /** Returns whether the exception or one of its causes is a disk error. */
   public static boolean isCauseOf(@Nullable Throwable failure) {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
         .limit(MAX_CAUSES)
@@ -42,7 +44,8 @@ public final class DiskErrors {
   private static boolean isDiskError(Throwable error) {
     String message = String.valueOf(error.getMessage());
     if (error instanceof FileNotFoundException) {
-      // java.io throws this class whatever made open(2) fail.
+      // java.io throws FileNotFoundException for every failure of open(2), so only the message
+      // identifies a disk error.
       return message.endsWith("(Input/output error)");
     }
     boolean fromSystemCall =
@@ -57,10 +60,10 @@ public final class DiskErrors {
   }
 
   /**
-   * Whether the file exists and allows these kinds of access. {@code Files.exists} and {@code
-   * Files.isWritable} return false after a disk error as well.
+   * Returns whether the file exists and allows the given access. Unlike {@code Files.exists} and
+   * {@code Files.isWritable}, this method does not hide a disk error by returning false.
    *
-   * @throws IOException after a disk error, and for write access to a read-only file system
+   * @throws IOException after a disk error, or for write access to a read-only file system
    */
   public static boolean isAccessible(Path file, AccessMode... modes) throws IOException {
     try {

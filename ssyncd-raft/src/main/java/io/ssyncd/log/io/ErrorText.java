@@ -11,7 +11,7 @@ import java.nio.file.NotDirectoryException;
 public final class ErrorText {
   private ErrorText() {}
 
-  /** Returns a clause that can follow a colon. */
+  /** Describes the exception as a clause that can follow a colon in an error message. */
   public static String of(Throwable error) {
     String message = error.getMessage();
     Throwable cause = error.getCause();
@@ -24,7 +24,7 @@ public final class ErrorText {
     return message == null ? "no reason was given" : message;
   }
 
-  /** The JDK gives these exceptions only a path as their message. */
+  /** Returns a reason for the file system exceptions whose JDK message contains only the path. */
   private static String reason(FileSystemException error) {
     if (error instanceof NoSuchFileException) {
       return "no such file or directory";

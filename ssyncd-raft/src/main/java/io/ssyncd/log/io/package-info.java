@@ -1,4 +1,7 @@
-/** Tells disk errors from wrong paths and damaged files. Not part of the public API. */
+/**
+ * Classifies I/O errors and describes them for operators. Start with {@link
+ * io.ssyncd.log.io.DiskErrors}. This package is not part of the public API.
+ */
 @NullMarked
 package io.ssyncd.log.io;
 

@@ -20,20 +20,22 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The certification authority of one cluster, for those who have none: two files in a directory,
- * {@code ca.crt} and {@code ca.key}. Keys are P-256. Nothing is ever overwritten.
+ * A minimal certificate authority (CA) for one cluster, stored as {@code ca.crt} and {@code ca.key}
+ * in a directory. Keys use the P-256 curve. Existing files are never overwritten.
  */
 public final class Authority {
-  /** How long an authority lasts, in days. */
+  /** The validity period of the CA certificate in days. */
   public static final int DAYS = 3650;
 
-  /** Its certificate. */
+  /** The file name of the CA certificate. */
   public static final String CERTIFICATE = "ca.crt";
 
-  /** Its key, which no balancer needs. */
+  /** The file name of the CA's private key, which the members do not need. */
   public static final String KEY = "ca.key";
 
-  /** Begins this long ago, for members whose clocks are late. */
+  /**
+   * Certificates are backdated by one hour, so that members whose clocks are behind accept them.
+   */
   private static final String AN_HOUR_AGO = "-1H";
 
   private static final String ALIAS = "ca";
@@ -52,10 +54,10 @@ public final class Authority {
   }
 
   /**
-   * Makes the authority of a cluster.
+   * Creates the CA of a cluster.
    *
-   * @param directory made if missing, for nobody but its owner
-   * @throws IOException naming the file that is there already, or what failed
+   * @param directory the output directory, created with mode 0700 if missing
+   * @throws IOException if a CA file already exists or the CA cannot be created
    */
   public static Authority create(Path directory, String cluster) throws IOException {
     refuseExisting(directory.resolve(CERTIFICATE), directory.resolve(KEY));
@@ -82,9 +84,9 @@ public final class Authority {
   }
 
   /**
-   * Reads the authority that {@link #create} left.
+   * Loads a CA that {@link #create} wrote.
    *
-   * @throws IOException naming the file that cannot be read
+   * @throws IOException if a CA file is unreadable or invalid
    */
   public static Authority open(Path directory) throws IOException {
     Path file = directory.resolve(CERTIFICATE);
@@ -113,26 +115,26 @@ public final class Authority {
     }
   }
 
-  /** The cluster that it certifies members of. */
+  /** Returns the name of the cluster for which this CA issues certificates. */
   public String cluster() {
     return cluster;
   }
 
   /**
-   * Makes a member's key and certificate, {@code MEMBER.key} and {@code MEMBER.crt}.
+   * Creates a member's key and certificate as {@code MEMBER.key} and {@code MEMBER.crt}.
    *
-   * @param directory made if missing, for nobody but its owner
-   * @param days how long it lasts
-   * @throws IOException naming the file that is there already, or what failed
+   * @param directory the output directory, created with mode 0700 if missing
+   * @param days the validity period in days
+   * @throws IOException if a file already exists or the certificate cannot be created
    */
   public void issue(String member, int days, Path directory) throws IOException {
     issue(member, days, AN_HOUR_AGO, directory);
   }
 
   /**
-   * The same, for tests of expiry.
+   * Issues a certificate with a custom start date, for tests of expiry.
    *
-   * @param start as keytool has it: {@code -1d} for a day ago
+   * @param start the start date in keytool's syntax, such as {@code -1d} for one day ago
    */
   void issue(String member, int days, String start, Path directory) throws IOException {
     String name = member + ".crt";
@@ -174,7 +176,10 @@ public final class Authority {
 
   private record Entry(X509Certificate certificate, PrivateKey key) {}
 
-  /** Lets keytool make an entry in a store that is gone afterwards. */
+  /**
+   * Runs keytool to generate a key and certificate in a temporary key store, which is deleted
+   * afterwards.
+   */
   private static Entry inStore(
       String alias, @org.jspecify.annotations.Nullable Authority signer, String... arguments)
       throws IOException {
@@ -244,7 +249,7 @@ public final class Authority {
     } catch (FileAlreadyExistsException e) {
       throw exists(file);
     }
-    // The umask may have taken more away than the mode does.
+    // Set the mode explicitly, because the umask may have removed permissions at creation.
     Files.setPosixFilePermissions(file, permissions);
   }
 
@@ -261,7 +266,10 @@ public final class Authority {
         file + " already exists and was not overwritten. Choose another directory.");
   }
 
-  /** For a distinguished name: names of members hold no comma, but the text is not ours alone. */
+  /**
+   * Escapes the characters that are special in an X.500 distinguished name, because callers may
+   * pass unvalidated names.
+   */
   private static String escaped(String text) {
     return text.replaceAll("[,+\"\\\\<>;=]", "\\\\$0");
   }

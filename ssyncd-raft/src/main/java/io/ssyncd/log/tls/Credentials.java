@@ -20,19 +20,21 @@ import java.util.Optional;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * What a member shows and whom it trusts, read from its files and checked: what is wrong with them
- * is found here, not at the first handshake.
+ * A member's validated TLS certificate, private key and trusted CAs. Errors are detected when the
+ * files are loaded, and not at the first handshake.
  *
- * @param chain the member's certificate, then those between it and the CA
+ * @param chain the member's certificate, followed by any intermediate certificates
  * @param key the certificate's private key
- * @param trust accepts the certificates of the configured CAs
+ * @param trust the trust manager for the configured CAs
  */
 public record Credentials(
     List<X509Certificate> chain, PrivateKey key, X509ExtendedTrustManager trust) {
-  /** How long before its end a certificate is warned about. */
+  /** How long before a certificate's expiry the warning starts. */
   public static final Duration SOON = Duration.ofDays(14);
 
-  /** The JDK's word for "whatever the handshake agrees on", as in TLS 1.3. */
+  /**
+   * The authentication type that the JDK uses when the key exchange is unspecified, as in TLS 1.3.
+   */
   private static final String ANY_KEY_EXCHANGE = "UNKNOWN";
 
   public Credentials {
@@ -40,10 +42,10 @@ public record Credentials(
   }
 
   /**
-   * Reads and checks.
+   * Loads and validates the TLS files.
    *
-   * @param name who this member is
-   * @throws CredentialsException naming the file and what is wrong with it
+   * @param name the member that the certificate must name
+   * @throws CredentialsException if a file is unusable
    */
   public static Credentials load(TlsFiles files, MemberName name) throws CredentialsException {
     List<X509Certificate> chain = certificates(Part.CERTIFICATE, files.certificate());
@@ -59,7 +61,9 @@ public record Credentials(
     return new Credentials(chain, key, trust);
   }
 
-  /** Why files cannot be read, of each that cannot; {@link #load} names the first alone. */
+  /**
+   * Returns one error for each unreadable TLS file, whereas {@link #load} reports only the first.
+   */
   public static List<CredentialsException> unread(TlsFiles files) {
     List<CredentialsException> unread = new ArrayList<>();
     Map<Part, Path> each = new EnumMap<>(Part.class);
@@ -101,7 +105,7 @@ public record Credentials(
     }
   }
 
-  /** Whether what the one signs the other verifies. */
+  /** Returns whether the private key matches the public key, by signing and verifying test data. */
   private static boolean belong(PrivateKey key, PublicKey publicKey)
       throws GeneralSecurityException {
     String algorithm =
@@ -120,7 +124,7 @@ public record Credentials(
     return signature.verify(signed);
   }
 
-  /** What others would refuse is refused here. */
+  /** Validates this member's own certificate with the same checks that its peers will apply. */
   private static void checkOwn(
       Path file, List<X509Certificate> chain, MemberTrust trust, MemberName name)
       throws CredentialsException {
@@ -165,7 +169,7 @@ public record Credentials(
     return new CredentialsException(part, file + ": " + what);
   }
 
-  /** When the first certificate of the chain ends. */
+  /** Returns the earliest expiry time in the certificate chain. */
   public Instant validUntil() {
     return chain.stream()
         .map(each -> each.getNotAfter().toInstant())
@@ -173,7 +177,10 @@ public record Credentials(
         .orElseThrow();
   }
 
-  /** Said while the end is near; empty before. */
+  /**
+   * Returns a warning if the certificate has expired or expires within {@link #SOON}, or otherwise
+   * empty.
+   */
   public Optional<String> endsSoon(Instant now) {
     Instant end = validUntil();
     if (now.plus(SOON).isBefore(end)) {
@@ -188,9 +195,9 @@ public record Credentials(
   }
 
   /**
-   * Whether a chain that was accepted once would be accepted now.
+   * Revalidates a peer's certificate chain against the current time and CAs.
    *
-   * @return what is wrong with it; empty if nothing is
+   * @return the reason for rejecting the chain, or empty if it is valid
    */
   public Optional<String> objection(X509Certificate[] peer) {
     try {

@@ -1,16 +1,19 @@
 package io.ssyncd.log.tls;
 
-/** A certificate, key or CA that cannot be used. The message names the file and what is wrong. */
+/**
+ * Thrown when a certificate, key or CA file is unusable. The message gives the file and the
+ * problem.
+ */
 public final class CredentialsException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** Which of the three files, as the configuration calls it. */
+  /** Identifies one of the three TLS files. */
   public enum Part {
     CERTIFICATE,
     KEY,
     CA;
 
-    /** The key of the configuration. */
+    /** Returns the name of this file's setting under {@code cluster.tls}. */
     public String word() {
       return name().toLowerCase(java.util.Locale.ROOT);
     }
@@ -23,7 +26,7 @@ public final class CredentialsException extends Exception {
     this.part = part;
   }
 
-  /** Which of the three files. */
+  /** Returns which TLS file is unusable. */
   public Part part() {
     return part;
   }

@@ -10,18 +10,21 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The JDK's {@code keytool}, which every Java run-time of a distribution has, as a process. */
+/** Runs the Java runtime's {@code keytool} program as a child process. */
 final class Keytool {
   private static final long PATIENCE_SECONDS = 60;
 
-  /** The password is in the environment, where other users do not see it, unlike arguments. */
+  /**
+   * The key store password is passed in this environment variable, because other users can see
+   * command-line arguments.
+   */
   private static final String VARIABLE = "SSYNCD_STORE_PASSWORD";
 
   private final Path store;
   private final String password;
 
   /**
-   * @param store the PKCS#12 file that it works on
+   * @param store the PKCS#12 key store file that keytool modifies
    */
   Keytool(Path store, char[] password) {
     this.store = store;
@@ -29,10 +32,10 @@ final class Keytool {
   }
 
   /**
-   * Makes a key and its certificate.
+   * Generates a key pair and its certificate in the key store.
    *
-   * @param arguments beside the store: who it is for, who signs, how long
-   * @throws IOException if there is no keytool, or with what it said
+   * @param arguments additional keytool arguments, such as the subject, signer and validity
+   * @throws IOException if keytool is missing or fails; the message includes its output
    */
   void generate(String... arguments) throws IOException {
     Path program = Path.of(System.getProperty("java.home"), "bin", "keytool");

@@ -8,9 +8,9 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * Who a certificate speaks for: a subject alternative name of the kind URI, {@code
- * ssyncd://CLUSTER/MEMBER}. Nothing else in a certificate counts, so that a CA that certifies other
- * things as well does not make them members.
+ * The member identity in a certificate, stored as the subject alternative name {@code
+ * ssyncd://CLUSTER/MEMBER}. All other names are ignored, so other certificates from the same CA do
+ * not grant membership.
  *
  * @param cluster the cluster's name
  * @param member the member's name
@@ -18,23 +18,23 @@ import java.util.List;
 public record MemberName(String cluster, String member) {
   private static final String SCHEME = "ssyncd://";
 
-  /** The kind of a subject alternative name that is a URI (RFC 5280, 4.2.1.6). */
+  /** The type code of a URI in a subject alternative name (RFC 5280, section 4.2.1.6). */
   private static final int URI = 6;
 
-  /** As the certificate says it. */
+  /** Returns the identity as the URI that appears in the certificate. */
   public String uri() {
     return SCHEME + cluster + "/" + member;
   }
 
-  /** What the CA of a cluster is called, in the same place. */
+  /** Returns the subject alternative name URI of a cluster's CA certificate. */
   static String authorityUri(String cluster) {
     return SCHEME + cluster;
   }
 
   /**
-   * The member that a certificate names.
+   * Returns the member that a certificate names.
    *
-   * @throws CertificateException if it names none, or more than one
+   * @throws CertificateException unless the certificate names exactly one member
    */
   public static MemberName of(X509Certificate certificate) throws CertificateException {
     List<MemberName> names = new ArrayList<>();
@@ -60,7 +60,10 @@ public record MemberName(String cluster, String member) {
     return names.get(0);
   }
 
-  /** For messages: the member that it names, or else its subject. */
+  /**
+   * Returns the certificate's member URI for use in messages, or its subject if it names no single
+   * member.
+   */
   static String describe(X509Certificate certificate) {
     try {
       return of(certificate).uri();
@@ -69,7 +72,10 @@ public record MemberName(String cluster, String member) {
     }
   }
 
-  /** All names of ours, those of CAs among them. */
+  /**
+   * Returns all {@code ssyncd://} URIs among the certificate's subject alternative names, including
+   * CA URIs.
+   */
   static List<String> uris(X509Certificate certificate) throws CertificateParsingException {
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
     return names == null

@@ -19,15 +19,15 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * The JDK's own check of a chain of certificates (PKIX, RFC 5280), with words for people: whose
- * certificate it is and what is wrong with it. Whom it names is not looked at here.
+ * Wraps the JDK's certificate chain validation (PKIX, RFC 5280) with error messages that name the
+ * certificate and the problem. The member name in the certificate is not checked here.
  */
 final class MemberTrust extends X509ExtendedTrustManager {
   private final X509ExtendedTrustManager pkix;
   private final Path ca;
 
   /**
-   * @param ca for messages: where the authorities come from
+   * @param ca the file from which the CA certificates were read, for error messages
    */
   MemberTrust(List<X509Certificate> authorities, Path ca) {
     this.ca = ca;
@@ -84,7 +84,10 @@ final class MemberTrust extends X509ExtendedTrustManager {
     return "was rejected: " + problem.getMessage();
   }
 
-  /** Also if an authority of the same name, but another key, is trusted. */
+  /**
+   * Returns whether the certificate was signed by an untrusted CA, including one with a trusted
+   * CA's name but a different key.
+   */
   private static boolean isForeign(Throwable cause) {
     return cause instanceof CertPathValidatorException invalid
         && (invalid.getReason() == PKIXReason.NO_TRUST_ANCHOR

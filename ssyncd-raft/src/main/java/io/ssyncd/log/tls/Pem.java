@@ -19,7 +19,10 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Certificates and keys as text (RFC 7468). Messages never quote what they read. */
+/**
+ * Reads and writes certificates and keys in PEM format (RFC 7468). Error messages never quote the
+ * content, which may be secret.
+ */
 final class Pem {
   private static final Pattern KEY =
       Pattern.compile(
@@ -29,7 +32,7 @@ final class Pem {
 
   private Pem() {}
 
-  /** All certificates of a file, in its order. */
+  /** Parses all certificates in a PEM file, in file order. */
   static List<X509Certificate> certificates(byte[] file) throws CertificateException {
     CertificateFactory x509 = CertificateFactory.getInstance("X.509");
     List<X509Certificate> all = new ArrayList<>();
@@ -51,9 +54,9 @@ final class Pem {
   }
 
   /**
-   * The private key of a file.
+   * Parses the private key in a PEM file.
    *
-   * @param of the public key of its certificate: it tells the algorithm
+   * @param of the matching certificate's public key, which determines the algorithm
    */
   static PrivateKey privateKey(byte[] file, PublicKey of) throws GeneralSecurityException {
     Matcher block = KEY.matcher(new String(file, StandardCharsets.ISO_8859_1));
@@ -64,7 +67,7 @@ final class Pem {
     try {
       bytes = bytes(block.group(2));
     } catch (IllegalArgumentException e) {
-      // Its message quotes the file.
+      // Do not chain the cause, because its message quotes part of the private key.
       throw new InvalidKeySpecException("the private key is not valid base64");
     }
     byte[] pkcs8 =
@@ -89,8 +92,8 @@ final class Pem {
   }
 
   /**
-   * A key in the form of its own algorithm, put into PKCS#8: version, algorithm, key (RFC 5208).
-   * The algorithm with its parameters is what the public key begins with.
+   * Wraps a PKCS#1 or SEC 1 private key in a PKCS#8 structure (RFC 5208). The algorithm identifier
+   * is copied from the start of the encoded public key.
    */
   private static byte[] wrapped(byte[] key, PublicKey of) throws InvalidKeySpecException {
     byte[] encoded = of.getEncoded();
@@ -124,7 +127,7 @@ final class Pem {
     return out.toByteArray();
   }
 
-  /** A block of text; {@code what} is CERTIFICATE or PRIVATE KEY. */
+  /** Encodes DER bytes as a PEM block. {@code what} is CERTIFICATE or PRIVATE KEY. */
   static String text(String what, byte[] der) {
     String base64 = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
     return "-----BEGIN " + what + "-----\n" + base64 + "\n-----END " + what + "-----\n";

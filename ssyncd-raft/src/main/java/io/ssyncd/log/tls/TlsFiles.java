@@ -12,18 +12,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where a member's certificate and what belongs to it lie, all PEM.
+ * The paths of a member's TLS files, all in PEM format.
  *
- * @param certificate the member's certificate, then those between it and the CA, if any
- * @param key its private key, not encrypted: PKCS#8, PKCS#1 or SEC 1
- * @param ca the CAs whose certificates members may show; more than one while a CA is replaced
+ * @param certificate the member's certificate, followed by any intermediate certificates
+ * @param key the unencrypted private key in PKCS#8, PKCS#1 or SEC 1 format
+ * @param ca the trusted CA certificates; there can be several during a CA rotation
  */
 public record TlsFiles(Path certificate, Path key, Path ca) {
-  /** The largest file, in bytes. */
+  /** The maximum size of a certificate, key or CA file. */
   public static final int MAX_BYTES = 256 * 1024;
 
   /**
-   * The files of a member as {@link Authority} makes them, all in one directory: {@code ca.crt},
+   * Returns the paths that {@link Authority} uses for a member in one directory: {@code ca.crt},
    * {@code MEMBER.crt} and {@code MEMBER.key}.
    */
   public static TlsFiles in(Path directory, String member) {
@@ -33,7 +33,10 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
         directory.resolve(Authority.CERTIFICATE));
   }
 
-  /** Changes when a file does; of a file that cannot be read, the error counts as its content. */
+  /**
+   * Returns a hash that changes whenever one of the files changes. For an unreadable file, the
+   * error message is hashed instead.
+   */
   public String fingerprint() {
     MessageDigest digest = sha256();
     for (Path file : List.of(certificate, key, ca)) {
@@ -47,7 +50,10 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     return HexFormat.of().formatHex(digest.digest());
   }
 
-  /** Said if others than the key's owner and group can read it; empty if not. */
+  /**
+   * Returns a warning if the private key is world-readable or its permissions cannot be checked, or
+   * otherwise empty.
+   */
   public Optional<String> exposure() {
     try {
       return Files.getPosixFilePermissions(key).contains(PosixFilePermission.OTHERS_READ)
@@ -63,7 +69,10 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     }
   }
 
-  /** Reads a file within the bound; one in UTF-16, as Windows saves it, as if it were in ASCII. */
+  /**
+   * Reads a file of at most {@link #MAX_BYTES}. A UTF-16 file, as saved on Windows, is converted to
+   * ASCII.
+   */
   static byte[] read(Path file) throws IOException {
     if (Files.isDirectory(file)) {
       throw new IOException("the path is a directory, not a file");

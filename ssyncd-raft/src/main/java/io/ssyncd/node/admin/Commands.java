@@ -15,12 +15,14 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 
-/** Operators' wishes, committed. Thread-safe. */
+/** Commits operator commands, such as start, stop and clear, to the Raft log. Thread-safe. */
 public final class Commands {
-  /** How many may be under way. */
+  /** The maximum number of commands that may await their commit at the same time. */
   static final int MAX_UNDER_WAY = 256;
 
-  /** How many stopped feeds are remembered; one that is started again makes room. */
+  /**
+   * The maximum number of farms and record kinds whose replication can be stopped at the same time.
+   */
   static final int MAX_STOPPED = 4096;
 
   private final Proposer proposer;
@@ -29,7 +31,7 @@ public final class Commands {
   private final Semaphore room = new Semaphore(MAX_UNDER_WAY);
 
   /**
-   * @param most how long a wish is tried
+   * @param most how long to retry a command before it fails
    */
   public Commands(Proposer proposer, TableView table, Duration most) {
     this.proposer = proposer;
@@ -37,7 +39,7 @@ public final class Commands {
     this.most = most;
   }
 
-  /** Done when the wish is applied here. */
+  /** Proposes a command and returns a future that completes when this member has applied it. */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     byte[] entry;
     try {

@@ -9,7 +9,7 @@ import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
-/** Opens imports: into the term of this node, if there is one. Thread-safe. */
+/** Starts record imports in this member's current leader term. Thread-safe. */
 public final class Imports {
   private final String member;
   private final NodeLoop loop;
@@ -26,7 +26,10 @@ public final class Imports {
     this.table = table;
   }
 
-  /** See {@code SyncNode.beginImport}. */
+  /**
+   * Starts an import; the future fails unless this member is the leader. See {@code
+   * SyncNode.beginImport}.
+   */
   public CompletableFuture<RecordImport> begin(String name) {
     CompletableFuture<RecordImport> opened = new CompletableFuture<>();
     loop.execute(

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which farms an operator can mean when one is to be stopped or cleared: a typo would be committed
- * without a word otherwise. Any farm can be started. Thread-safe.
+ * Rejects stop and clear commands for unknown farms, so that a mistyped name is not committed
+ * silently. Start commands accept any name. Thread-safe.
  */
 public final class KnownFarms {
   private final boolean witness;
@@ -27,7 +27,7 @@ public final class KnownFarms {
   private final TableView table;
 
   /**
-   * @param configured what the configuration names
+   * @param configured supplies the farms and record kinds in the current configuration
    */
   public KnownFarms(
       NodeConfig config, Supplier<List<Feed>> configured, ReplicatedLog raft, TableView table) {
@@ -38,8 +38,8 @@ public final class KnownFarms {
   }
 
   /**
-   * Done if the operation names no farm that nobody knows; else fails with {@link
-   * UnknownFarmException}, once a barrier has shown that this node has not just not heard of it.
+   * Returns a future that fails with {@link UnknownFarmException} if the operation names an unknown
+   * farm. A read barrier first rules out a stale local replica.
    */
   public CompletableFuture<Void> check(Operation operation) {
     Feed farm = named(operation);

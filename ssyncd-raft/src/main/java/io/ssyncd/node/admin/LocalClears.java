@@ -32,13 +32,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What operators clear or purge from the cluster goes out of the process behind this member's feed
- * as well, where that can be done: else the leader would collect it anew, and so would the next
- * one. Every member does so when it applies the clear, behind what is being written there.
+ * Removes cleared or purged records from this host's kernel tables, so that no leader ingests them
+ * again. Every member does this when it applies the log entry, after any queued writes.
  *
- * <p>Only for clears that are news: a member that starts applies old ones again, and what came
- * since must not go. So nothing is done until a barrier has shown where the past ends; a member
- * that was down keeps its rows. Thread-safe.
+ * <p>Entries replayed at startup are ignored, because they would delete newer records. A read
+ * barrier at startup determines the last replayed index, so a member that was down during a clear
+ * keeps its rows. Thread-safe.
  */
 public final class LocalClears implements TableListener {
   private static final Duration RETRY = Duration.ofMillis(250);
@@ -52,7 +51,10 @@ public final class LocalClears implements TableListener {
   private volatile CompletableFuture<SortedMap<Scope, Integer>> latest =
       CompletableFuture.completedFuture(new TreeMap<>());
 
-  /** By feed: what went well behind one mends nothing behind another. */
+  /**
+   * The last failure for each farm or record kind, so that success for one does not hide another's
+   * failure.
+   */
   private final Map<Feed, Warning> failures = new ConcurrentHashMap<>();
 
   public LocalClears(ReplicatedLog raft, Feeds feeds, NodeLoop loop) {
@@ -61,7 +63,10 @@ public final class LocalClears implements TableListener {
     this.loop = loop;
   }
 
-  /** The log is open: looks for the end of the past, until it is found. */
+  /**
+   * Requests a read barrier, with retries, to find the last log index that predates this startup.
+   * Call after the log is open.
+   */
   public void begin() {
     CompletableFuture<Long> barrier;
     try {
@@ -83,17 +88,20 @@ public final class LocalClears implements TableListener {
                 });
   }
 
-  /** Whether a clear that is proposed now will be carried out here. */
+  /**
+   * Returns whether the startup read barrier has completed, so that a new clear command will be
+   * applied to the local kernel.
+   */
   public boolean isReady() {
     return past != Long.MAX_VALUE;
   }
 
-  /** How many records each scope lost here by the clear that was applied last. */
+  /** Returns the number of records that the latest clear command removed from each local table. */
   public CompletableFuture<SortedMap<Scope, Integer>> latest() {
     return latest.copy();
   }
 
-  /** What is wrong; null if nothing is. */
+  /** Returns a warning if records could not be removed from this host, or null. */
   public @Nullable Warning warning() {
     return failures.entrySet().stream()
         .filter(failed -> feeds.all().stream().anyMatch(its -> its.feed().equals(failed.getKey())))

@@ -31,12 +31,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@code ssyncdctl write}: a barrier, then every wanted sink after those before it, each behind
- * whatever a promotion writes there. One request at a time, on a thread of its own.
+ * Executes {@code ssyncdctl write}: waits for a read barrier, then writes the selected sinks in
+ * order, each after any queued promotion write. Runs one request at a time on a dedicated thread.
  *
- * <p>On a leader it is done in the name of its term, and ends with it. On a follower nothing ends
- * it: what it writes is committed, whoever leads, and into this host's own sinks; if the epoch
- * changed meanwhile the report says so.
+ * <p>On the leader, the write is aborted when the term ends. On a follower, it is not fenced,
+ * because it writes only committed records to local sinks; the report notes a leader change during
+ * the write.
  */
 public final class OperatorWrites {
   private static final Logger log = LoggerFactory.getLogger(OperatorWrites.class);
@@ -52,9 +52,9 @@ public final class OperatorWrites {
   private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
 
   /**
-   * @param leaderTerms the term of this node; null while it does not lead
-   * @param lastKnownWritten called when the sinks that a promotion writes were written without
-   *     asking the cluster, those of them that could be
+   * @param leaderTerms supplies this member's leader term, or null while it is not the leader
+   * @param lastKnownWritten called after a {@code --last-known} write that covered everything a
+   *     promotion writes and succeeded for at least one sink
    */
   public OperatorWrites(
       NodeConfig config,
@@ -93,7 +93,7 @@ public final class OperatorWrites {
             });
   }
 
-  /** Interrupts the write that runs, and calls off those that wait. */
+  /** Interrupts the running write and cancels the queued ones. */
   public void close() {
     tasks.close(() -> {});
   }
@@ -128,7 +128,10 @@ public final class OperatorWrites {
     return draft.end(wrote);
   }
 
-  /** Whether the cluster has records of a table, or of another kind that may belong there. */
+  /**
+   * Returns whether the replicated state has records for the given table, or records of another
+   * kind that a target sink converts.
+   */
   private boolean isHeld(Scope scope, List<LocalFeed> targets) {
     return table.counts().keySet().stream()
         .anyMatch(
@@ -138,7 +141,10 @@ public final class OperatorWrites {
                         && targets.stream().anyMatch(target -> target.sink().accepts(held)));
   }
 
-  /** Whether all was wanted that a promotion writes: of a part nobody can say that it will do. */
+  /**
+   * Returns whether the request covers everything that a promotion writes. A partial write cannot
+   * show that the host is ready to serve.
+   */
   private boolean isWhole(WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
@@ -159,7 +165,10 @@ public final class OperatorWrites {
         && !request.dryRun();
   }
 
-  /** The local ends of the request, in the order of a promotion; empty, with an error, if none. */
+  /**
+   * Returns the farms and record kinds to write, in promotion order. Adds an error to the report if
+   * there are none.
+   */
   private List<LocalFeed> targets(WriteDraft draft) {
     WriteRequest request = draft.request();
     Scope scope = request.scope();
@@ -188,7 +197,7 @@ public final class OperatorWrites {
     return targets;
   }
 
-  /** What a promotion does not write comes last. */
+  /** Returns a record kind's sort position. Kinds that a promotion does not write come last. */
   private static int place(List<Kind> order, Kind kind) {
     return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
   }
@@ -206,7 +215,7 @@ public final class OperatorWrites {
     }
   }
 
-  /** Whether the sink was written, or looked at. */
+  /** Writes one sink, or inspects it in a dry run, and returns whether that completed. */
   private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteDraft draft)
       throws InterruptedException {
     WriteOrder order = WriteOrder.ofRequest(table, draft.request(), fence);

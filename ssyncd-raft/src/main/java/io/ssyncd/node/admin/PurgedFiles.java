@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rids this member's files of what was purged: when the end of a purge is applied, a snapshot is
- * taken, which lets go of the log and of the snapshot before it. A member that was down does so
- * when it applies that entry later, or is sent a snapshot instead. Thread-safe.
+ * Removes purged records from this member's disk. When the last entry of a purge is applied, this
+ * class takes a snapshot, which deletes the older log segments and snapshot. A member that was down
+ * does so when it applies that entry, unless it receives a snapshot instead. Thread-safe.
  */
 public final class PurgedFiles implements TableListener {
   private static final Logger log = LoggerFactory.getLogger(PurgedFiles.class);
@@ -26,7 +26,10 @@ public final class PurgedFiles implements TableListener {
     this.raft = raft;
   }
 
-  /** The end of the newest purge of which the files hold nothing any more; 0 if there was none. */
+  /**
+   * Returns the last log index of the newest purge whose records are gone from disk, or 0 if there
+   * is none.
+   */
   public long index() {
     return done.get();
   }

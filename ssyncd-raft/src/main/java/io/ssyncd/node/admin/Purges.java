@@ -29,24 +29,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the cluster forget records, in its files as well; docs/internals/design/replicated-state.md
- * says how. Blocks its caller. Thread-safe; one purge at a time on this node.
+ * Erases records from the replicated state and from every member's Raft files; see
+ * docs/internals/design/replicated-state.md. Blocks the caller. Thread-safe; one purge runs at a
+ * time on this member.
  */
 public final class Purges {
   private static final Logger log = LoggerFactory.getLogger(Purges.class);
 
-  /** A step that is not committed by then fails the purge. */
+  /** The purge fails if one of its log entries is not committed within this time. */
   private static final Duration STEP = Duration.ofSeconds(30);
 
-  /** So long the members are waited for that take a snapshot. */
+  /** How long to wait for the members to take their snapshots after a purge. */
   private static final Duration FILES = Duration.ofSeconds(30);
 
   private static final long LOOK_MS = 100;
 
-  /** Padding of one step; a file of the log takes some hundred of them. */
+  /**
+   * The size of one padding entry. A few hundred of them fill a log segment and force a new one.
+   */
   private static final int PADDING_BYTES = 96 * 1024;
 
-  /** The file that an entry is in may have this much room beyond its size. */
+  /** Extra padding entries, because a log segment can exceed its nominal size by this many. */
   private static final int SLACK_STEPS = 3;
 
   private final String self;
@@ -58,7 +61,7 @@ public final class Purges {
   private final AtomicBoolean busy = new AtomicBoolean();
 
   /**
-   * @param files tells how far this member's own files are
+   * @param files reports up to which purge this member's own files are compacted
    */
   public Purges(
       NodeConfig config,
@@ -92,7 +95,8 @@ public final class Purges {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
-      // First, because a purge that is repeated after a failure no longer finds the records.
+      // Commit the purge time first, because a purge that is repeated after a failure no longer
+      // finds the records.
       commitWatermarks(found);
       long end = commit(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
@@ -121,7 +125,10 @@ public final class Purges {
     return found;
   }
 
-  /** Keeps the copies that remain on the hosts from being adopted again, even after a restart. */
+  /**
+   * Commits the time of the purge, so that copies left in Pound or the kernel are not replicated
+   * again, even after a restart.
+   */
   private void commitWatermarks(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : found.keySet()) {
@@ -132,7 +139,10 @@ public final class Purges {
     }
   }
 
-  /** Deletes, and moves the log on into files without them; the index of the last step. */
+  /**
+   * Commits the deletions, then pads the Raft log until a new segment starts. Returns the index of
+   * the last entry.
+   */
   private long commit(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
     BatchBuilder step = new BatchBuilder();
@@ -176,7 +186,10 @@ public final class Purges {
     return proposer.commit(entry, STEP).index();
   }
 
-  /** Waits until every member in reach has told that its files are rid of it, or for too long. */
+  /**
+   * Waits, with a timeout, until every reachable member reports that the purged records are gone
+   * from its disk.
+   */
   private PurgeReport awaited(SortedMap<Scope, Integer> counts, long end)
       throws InterruptedException {
     long until = System.nanoTime() + FILES.toNanos();

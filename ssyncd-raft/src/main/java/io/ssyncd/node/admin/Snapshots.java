@@ -41,13 +41,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves the table, and restores a saved one through the log; docs/internals/design/commands.md says
- * how. Both block their caller. Thread-safe; one restore at a time.
+ * Saves the replicated state to a stream, and restores a saved state through the Raft log; see
+ * docs/internals/design/commands.md. Both operations block. Thread-safe; one restore runs at a
+ * time.
  */
 public final class Snapshots {
   private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
 
-  /** A step that is not committed by then fails the restore. */
+  /** The restore fails if one of its log entries is not committed within this time. */
   private static final Duration STEP = Duration.ofSeconds(30);
 
   private final NodeConfig config;
@@ -63,7 +64,10 @@ public final class Snapshots {
     this.proposer = proposer;
   }
 
-  /** Writes what the cluster holds, after a barrier; nothing if one of its keys is withheld. */
+  /**
+   * Saves the replicated state after a read barrier. Writes nothing and returns empty if any key
+   * matches {@code withheld}.
+   */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
     proposer.catchUp();
@@ -79,9 +83,9 @@ public final class Snapshots {
   }
 
   /**
-   * Restores.
+   * Replaces the replicated state with a saved snapshot.
    *
-   * @param otherCluster whether the table of a cluster of another name is taken
+   * @param otherCluster whether to accept a snapshot from a cluster with a different name
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
@@ -121,9 +125,9 @@ public final class Snapshots {
   }
 
   /**
-   * Drops what a restore that was broken off has gathered.
+   * Discards the staged records of an interrupted restore.
    *
-   * @return whether there was any
+   * @return whether an unfinished restore existed
    */
   public boolean abandon() throws LogUnavailableException, InterruptedException {
     RestoreUnderWay under = table.restoring().orElse(null);
@@ -134,7 +138,7 @@ public final class Snapshots {
     return done.outcome() == Outcome.APPLIED;
   }
 
-  /** What is there of a restore that is not done. */
+  /** Returns a warning if a restore is running or was interrupted, or null. */
   public @Nullable Warning warning() {
     RestoreUnderWay under = table.restoring().orElse(null);
     return under == null
@@ -147,13 +151,13 @@ public final class Snapshots {
                 + " records. The replicated state is unchanged so far.");
   }
 
-  /** A step that is committed twice counts once. */
+  /** Commits one restore step. Steps are idempotent, so a duplicate commit is harmless. */
   private Committed commit(UUID request, RestoreStep step)
       throws LogUnavailableException, InterruptedException {
     return proposer.commit(EntryCodec.encode(new Entry.Restore(request, step)), STEP);
   }
 
-  /** One restore. */
+  /** The state of one running snapshot restore. */
   private final class Run {
     private final SavedTableReader reader;
     private final UUID request = UUID.randomUUID();
@@ -223,7 +227,10 @@ public final class Snapshots {
       }
     }
 
-    /** As good as it goes: what stays is a warning. */
+    /**
+     * Tries to discard the staged records. If that fails, the warning {@code restore-unfinished}
+     * remains.
+     */
     private void takeBack() {
       byte[] abandon = EntryCodec.encode(new Entry.Restore(request, new RestoreStep.Abandon()));
       var unused =

@@ -15,7 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The report of an operator's write, in the making. Used by one thread. */
+/** Builds the report of an operator's write. Not thread-safe. */
 final class WriteDraft {
   private final WriteRequest request;
   private final String node;
@@ -48,7 +48,7 @@ final class WriteDraft {
     return request;
   }
 
-  /** The state that is written begins here. */
+  /** Records the log index, term, epoch and age of the state that is about to be written. */
   void begin() {
     LogStatus status = raft.status();
     index = table.appliedIndex();
@@ -58,9 +58,9 @@ final class WriteDraft {
   }
 
   /**
-   * Whether there is anything to write without asking the cluster. A node that was started without
-   * a majority has read its last snapshot and no more: how much of the log behind it was committed
-   * only a majority can tell.
+   * Returns whether the local replica has any state to write, and adds an error if it is empty or
+   * outdated. A member that started without a quorum has only loaded its snapshot, because it needs
+   * a quorum to learn the commit index.
    */
   boolean isAnythingKnown() {
     if (table.appliedIndex() == 0) {
@@ -94,7 +94,7 @@ final class WriteDraft {
     reports.addAll(more);
   }
 
-  /** What kept a sink from being written, or from being written whole. */
+  /** Records an error that prevented all or part of a write. */
   void error(String text) {
     errors.add(text);
     failed = true;
@@ -106,7 +106,10 @@ final class WriteDraft {
     errorsByKind.merge(kind, 1, Integer::sum);
   }
 
-  /** The process behind that feed is the one that this node collects from. */
+  /**
+   * Records that a write was refused because this leader is ingesting sessions from the farm's
+   * Pound.
+   */
   void refusedWhileIngesting(Feed feed) {
     errors.add(
         feed
@@ -118,9 +121,9 @@ final class WriteDraft {
   }
 
   /**
-   * The report of a write that has come to its end.
+   * Builds the report of a finished write.
    *
-   * @param wrote whether any sink was written, or looked at
+   * @param wrote whether any sink was written, or inspected in a dry run
    */
   WriteReport end(boolean wrote) {
     if (table.epoch() != epoch) {

@@ -1,12 +1,11 @@
 /**
- * What operators ask for: writes, commands, clears, purges, saved tables and imports. Internal: no
- * API for programs.
+ * Implements operator requests: writes, commands, clears, purges, snapshots and imports. Internal
+ * API. Start with {@link Commands}.
  *
- * <p>Restoring a snapshot: A restore does not start or stop the replication of any farm. After the
- * END entry, the leader acts as if newly elected: it writes the restored state to Pound and the
- * kernel before it resumes replicating their changes. Members hold the old and the restored state
- * in memory during the restore, and applying END blocks other entries for about 1 s per two million
- * records.
+ * <p>A snapshot restore does not start or stop the replication of any farm. After the END entry,
+ * the leader acts as if newly elected: it writes the restored state to Pound and the kernel before
+ * it resumes replicating their changes. Members hold the old and the restored state in memory
+ * during the restore, and applying END blocks other entries for about 1 s per two million records.
  *
  * <p>{@code ssyncdctl} reads and writes snapshot files with the operator's permissions and
  * transfers them over the control socket. The operator can force the restore of a file from another
@@ -22,10 +21,9 @@
  *   <li>The stored time applies to the whole farm, table or map. After you purge one client,
  *       another client's unreplicated record is therefore replicated only when that client next
  *       uses it.
- *   <li>The cluster forgets the time of a {@code clear} or {@code purge} command after 4,096
- *       further operator commands or elections.
- *   <li>A member that runs ssyncd 1.0.0 stores the {@code clear} and {@code purge} times that other
- *       members record, but ignores them and records none itself.
+ *   <li>The cluster forgets the time after 4,096 further operator commands or elections.
+ *   <li>A member that runs ssyncd 1.0.0 stores the times that other members record, but ignores
+ *       them and records none itself.
  *   <li>If {@code purge} finds no matching replicated record, the cluster does not store the time
  *       of the command. A matching session that exists only in one Pound can then still be
  *       replicated later.

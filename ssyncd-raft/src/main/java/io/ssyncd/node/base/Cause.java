@@ -4,7 +4,10 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/** What a future failed with, without what futures wrap around it. */
+/**
+ * Extracts the underlying exception from the {@code CompletionException} or {@code
+ * ExecutionException} of a failed future.
+ */
 public final class Cause {
   private Cause() {}
 
@@ -19,7 +22,7 @@ public final class Cause {
         : error;
   }
 
-  /** The message, or else the exception's name. */
+  /** Returns the exception's message, or its class name if it has none. */
   public static String text(Throwable cause) {
     String message = cause.getMessage();
     return message == null ? cause.toString() : message;

@@ -28,18 +28,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The directory that a node keeps between its starts: locked while it runs, and of one member of
- * one cluster, for a log under another name would vote twice. It is this user's alone.
+ * A member's persistent directory, private to the daemon's user. The directory is locked while the
+ * daemon runs and is bound to one member of one cluster, because a Raft log reused under another
+ * name could vote twice.
  *
- * <pre>
- * lock      held by the process that runs; its pid
- * identity  cluster and member, a line each
- * current   of the time when the node last knew that it was up to date; the index it had applied
- * log/      the log's own
- * pound/    what Pounds have read
- * out-of-service  there while an operator has taken this node out of service
- * proxies-run-on-standby  present once a proxy has run while this node was a standby
- * </pre>
+ * <ul>
+ *   <li>{@code lock}: locked by the running daemon; contains its PID
+ *   <li>{@code identity}: the cluster name and member name, one per line
+ *   <li>{@code current}: the applied index when the member was last up to date; the modification
+ *       time says when
+ *   <li>{@code log/}: the Raft log
+ *   <li>{@code pound/}: copies of the configurations that the Pound proxies loaded
+ *   <li>{@code out-of-service}: present in maintenance mode
+ *   <li>{@code proxies-run-on-standby}: present once a proxy has run while this member was a
+ *       standby
+ * </ul>
  */
 public final class DataDirectory implements AutoCloseable {
   private static final int MAX_INDEX_BYTES = 32;
@@ -59,11 +62,11 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Makes the directory if it is missing, locks it, and closes it to other users.
+   * Creates the directory if necessary, locks it, and removes other users' access.
    *
-   * @param renamed whether it may have been the same member's under another name of the cluster;
-   *     from now on it is this cluster's
-   * @throws LogRefusedException if it cannot be used, is in use, or is another member's
+   * @param renamed whether to accept this member's directory from a cluster with another name, and
+   *     rebind it to this cluster
+   * @throws LogRefusedException if the directory is unusable, locked, or belongs to another member
    */
   public static DataDirectory open(Path directory, String cluster, String member, boolean renamed)
       throws LogRefusedException {
@@ -142,7 +145,7 @@ public final class DataDirectory implements AutoCloseable {
     try {
       return channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      return null; // by another node of this very process
+      return null; // Another member in this JVM holds the lock.
     }
   }
 
@@ -175,7 +178,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** The file's identity on its disk; null if there is no such file. */
+  /** Returns the file's identity (device and inode), or null if the file does not exist. */
   private static @Nullable Object key(Path file) {
     try {
       return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
@@ -185,8 +188,9 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * What is wrong with the directory as of the last {@link #keepCurrent}. Files that are open
-   * outlive their names, so the log goes on as if nothing was; its next start would find nothing.
+   * Returns a warning if the last {@link #keepCurrent} found the directory removed or replaced, or
+   * null. The Raft log keeps writing to its open files in that case, but the data is lost at the
+   * next start.
    */
   public @Nullable Warning warning() {
     return gone;
@@ -208,10 +212,10 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Notes when this node was up to date, and looks whether the directory is still there.
+   * Saves when this member was last up to date, and checks that the directory still exists.
    *
-   * @param atMs milliseconds since 1970
-   * @param index the last entry that it had applied
+   * @param atMs the time in Unix milliseconds
+   * @param index the applied log index at that time
    */
   void keepCurrent(long atMs, long index) {
     look();
@@ -229,9 +233,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /**
-   * When this node, in this process or one before, last was up to date: milliseconds since 1970.
-   */
+  /** Returns the saved time, in Unix milliseconds, at which this member was last up to date. */
   OptionalLong currentAtMs() {
     try {
       return OptionalLong.of(Files.getLastModifiedTime(directory.resolve("current")).toMillis());
@@ -240,12 +242,14 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** The last entry that it had applied then; 0 if that was never noted. */
+  /**
+   * Returns the applied log index at which this member was last up to date, or 0 if none was saved.
+   */
   long currentIndex() {
     Path file = directory.resolve("current");
     try {
       String text = Files.size(file) > MAX_INDEX_BYTES ? "" : Files.readString(file).strip();
-      return text.isEmpty() ? 0 : Long.parseLong(text); // empty: of a release before this one
+      return text.isEmpty() ? 0 : Long.parseLong(text); // Older releases left this file empty.
     } catch (NoSuchFileException e) {
       return 0;
     } catch (IOException | NumberFormatException e) {
@@ -257,7 +261,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Lets go of the lock. */
+  /** Releases the lock on the directory. */
   @Override
   public void close() {
     try {

@@ -4,8 +4,8 @@ import io.ssyncd.log.LogStatus;
 import java.time.Duration;
 
 /**
- * When this node last knew that its table was up to date, and how far that table was, over
- * restarts: how old the state is that {@code write --last-known} writes. Thread-safe.
+ * Tracks, across restarts, when and at which log index the local replica was last known to be up to
+ * date. This gives the age of the state that {@code write --last-known} writes. Thread-safe.
  */
 public final class Freshness {
   private static final Duration KEEP_EVERY = Duration.ofSeconds(5);
@@ -19,14 +19,15 @@ public final class Freshness {
     this.directory = directory;
     this.currentAtMs = directory.currentAtMs().orElse(0);
     this.index = directory.currentIndex();
-    // Nothing new yet: what an earlier process knew must not pass for what this one knows.
+    // Treat the loaded time as already saved, so that the file is rewritten only after this process
+    // has caught up.
     this.keptAtMs = currentAtMs;
   }
 
   /**
-   * Where the log stands now.
+   * Marks the replica as up to date if there is a quorum and all committed entries are applied.
    *
-   * @param tableIndex the last entry in the table
+   * @param tableIndex the last log index applied to the replicated state
    */
   public void note(LogStatus status, long tableIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
@@ -35,7 +36,10 @@ public final class Freshness {
     }
   }
 
-  /** Writes it down, now and then; may wait for the disk. */
+  /**
+   * Saves the time and index to disk if the time has advanced by at least five seconds. May block
+   * on disk I/O.
+   */
   public void keep() {
     long current = currentAtMs;
     if (Math.abs(current - keptAtMs) >= KEEP_EVERY.toMillis()) {
@@ -44,17 +48,22 @@ public final class Freshness {
     }
   }
 
-  /** Whether it never was, in no process of this data directory: this member is new. */
+  /**
+   * Returns whether the replica has never been up to date, even before a restart, which means that
+   * this member is new.
+   */
   public boolean isNone() {
     return currentAtMs == 0;
   }
 
-  /** Milliseconds since then; since 1970 if it never was. */
+  /**
+   * Returns the milliseconds since the replica was last up to date, or since 1970 if it never was.
+   */
   public long ageMs() {
     return Math.max(0, System.currentTimeMillis() - currentAtMs);
   }
 
-  /** The last entry that was in the table then; 0 if it never was. */
+  /** Returns the applied log index when the replica was last up to date, or 0 if it never was. */
   public long index() {
     return index;
   }

@@ -4,12 +4,11 @@ import io.ssyncd.node.WriteOrder;
 import java.util.UUID;
 
 /**
- * A leadership of this node: from winning an election until it is lost, or until another OPEN takes
- * the place of its own. The fence of all that is written in its name.
+ * One period of this member's leadership, from its election until it steps down or a later OPEN
+ * entry starts a new epoch. Fences the leader's writes to Pound and the kernel.
  *
- * <p>The fence holds on a lease: the node's thread renews it while a majority answers. A process
- * that was stopped and continued finds it lapsed, and writes nothing more before it has asked the
- * cluster again, although it may not have heard yet that another one leads.
+ * <p>The fence depends on a lease, which the node thread renews while a quorum responds. A process
+ * that was paused finds the lease expired and stops writing until a quorum confirms its leadership.
  *
  * <p>Thread-safe.
  */
@@ -21,7 +20,10 @@ public final class LeaderTerm implements WriteOrder.Fence {
   private volatile long leaseUntil;
   private volatile boolean over;
 
-  /** Of the term that was won, with a lease until then. */
+  /**
+   * Creates the state for a newly won Raft term, with a lease that expires at the given {@link
+   * System#nanoTime}.
+   */
   public LeaderTerm(long term, long leaseUntilNanos) {
     this.term = term;
     this.leaseUntil = leaseUntilNanos;
@@ -31,7 +33,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
     return term;
   }
 
-  /** Names its OPEN. */
+  /** Returns the request ID of the OPEN entry, the first log entry that this leader proposes. */
   public UUID request() {
     return request;
   }
@@ -40,7 +42,10 @@ public final class LeaderTerm implements WriteOrder.Fence {
     return electedNanos;
   }
 
-  /** The index of its OPEN; 0 before that is applied. */
+  /**
+   * Returns the epoch, which is the log index of this leader's OPEN entry, or 0 until that entry is
+   * applied.
+   */
   public long epoch() {
     return epoch;
   }
@@ -53,7 +58,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
     leaseUntil = untilNanos;
   }
 
-  /** Nothing more is done in its name. */
+  /** Marks this leadership as ended, which aborts all writes that it fences. */
   public void end() {
     over = true;
   }

@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One thread and its timers. The node's own, named {@code ssyncd-node-NAME}, owns all state of
- * promotion and feeds; what may block does not run on it. A task that throws is logged and ends
- * nothing else. Tasks handed over after {@link #close} are dropped.
+ * A single-threaded executor with timers. The instance named {@code ssyncd-node-NAME} (the node
+ * thread) owns all promotion and replication state and must not run blocking tasks. Exceptions from
+ * tasks are logged. Tasks submitted after {@link #close} are dropped.
  */
 public final class NodeLoop implements Executor, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NodeLoop.class);
@@ -28,7 +28,7 @@ public final class NodeLoop implements Executor, AutoCloseable {
     executor.setRemoveOnCancelPolicy(true);
   }
 
-  /** Runs a task after those handed over before. */
+  /** Runs a task after all previously submitted tasks. */
   @Override
   public void execute(Runnable task) {
     try {
@@ -38,13 +38,13 @@ public final class NodeLoop implements Executor, AutoCloseable {
     }
   }
 
-  /** A task that is to run later. */
+  /** A handle for cancelling a scheduled task. */
   public interface Timer {
-    /** Takes it back, if it has not begun. */
+    /** Cancels the task unless it has already started. */
     void cancel();
   }
 
-  /** Runs a task once, later. */
+  /** Runs a task once after the given delay. */
   public Timer schedule(Duration delay, Runnable task) {
     try {
       Future<?> timer =
@@ -56,7 +56,10 @@ public final class NodeLoop implements Executor, AutoCloseable {
     }
   }
 
-  /** Runs a task now and again and again; one that always throws does not fill the log. */
+  /**
+   * Runs a task immediately and then repeatedly with a fixed delay. Logging of repeated failures is
+   * rate-limited.
+   */
   public void every(Duration pause, Runnable task) {
     RepeatedFailure failure = new RepeatedFailure();
     var unused =
@@ -64,13 +67,13 @@ public final class NodeLoop implements Executor, AutoCloseable {
             () -> guarded(task, failure), 0, pause.toNanos(), TimeUnit.NANOSECONDS);
   }
 
-  /** Runs nothing more after the task that runs now; does not wait for it. */
+  /** Rejects new tasks and cancels the timers, without waiting for the running task. */
   @Override
   public void close() {
     executor.shutdown();
   }
 
-  /** Waits, after {@link #close}, for the task that runs; false if it takes longer than that. */
+  /** Waits for the thread to finish after {@link #close}. Returns false on timeout. */
   public boolean awaitEnd(Duration most) {
     try {
       return executor.awaitTermination(most.toNanos(), TimeUnit.NANOSECONDS);
@@ -88,7 +91,8 @@ public final class NodeLoop implements Executor, AutoCloseable {
     try {
       task.run();
     } catch (RuntimeException | Error e) {
-      // Also errors: the executor would keep them to itself, and never run a timer of it again.
+      // Catch Error too, because the executor would swallow it and silently cancel a repeating
+      // task.
       long times = failure.toSay(System.nanoTime());
       if (times > 0) {
         log.error(

@@ -3,24 +3,24 @@ package io.ssyncd.node.base;
 import java.time.Duration;
 
 /**
- * What is not configured, for tests to shorten.
+ * Internal timing constants that operators cannot configure and that tests shorten.
  *
- * @param vipPoll how often the host is asked for its addresses
- * @param settle how long an address has to be on this host before leadership follows it: keepalived
- *     2.2.7 makes two masters for up to 30 ms
- * @param transferPause between two tries to hand leadership on
- * @param noticeEvery how often notices are published and members compared
- * @param noticeAge how old another member's newest notice may be, see {@link
+ * @param vipPoll how often the host's IP addresses are polled
+ * @param settle how long the VIP must stay on this host before leadership follows it; keepalived
+ *     2.2.7 can have two masters for up to 30 ms
+ * @param transferPause the delay between leadership transfer attempts
+ * @param noticeEvery how often member status messages are published and compared
+ * @param noticeAge the maximum age of another member's status message; see {@link
  *     io.ssyncd.log.ReplicatedLog#publish}
- * @param sinkRetry first pause after a failed write; doubles
- * @param sinkRetryMost longest such pause
- * @param proposeRetry first pause after a proposal that the log did not answer; doubles
- * @param proposeRetryMost longest such pause
- * @param writeMost a sink that writes for longer is interrupted
- * @param drainMost how long changes that wait may take to be committed before a sink is written
- * @param barrierMost how long an operator's write waits for its barrier
- * @param commandMost how long an operator's wish is tried
- * @param trackEvery how often the track file is written anew
+ * @param sinkRetry the initial backoff after a failed write
+ * @param sinkRetryMost the maximum backoff after a failed write
+ * @param proposeRetry the initial backoff after an unconfirmed proposal
+ * @param proposeRetryMost the maximum backoff after an unconfirmed proposal
+ * @param writeMost the time after which a write to a sink is interrupted
+ * @param drainMost how long to wait for pending changes to commit before a sink is written
+ * @param barrierMost how long an operator's request waits for its read barrier
+ * @param commandMost how long an operator's command is retried
+ * @param trackEvery how often keepalived's track file is rewritten
  */
 public record NodeTuning(
     Duration vipPoll,
@@ -38,7 +38,7 @@ public record NodeTuning(
     Duration commandMost,
     Duration trackEvery) {
 
-  /** For production. */
+  /** Returns the values used in production. */
   public static NodeTuning defaults() {
     return new NodeTuning(
         Duration.ofMillis(500),

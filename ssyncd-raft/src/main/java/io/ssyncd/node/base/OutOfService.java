@@ -6,30 +6,30 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Whether an operator has taken this node out of service: it votes and keeps up with the others,
- * and neither leads nor has the address. A file in the data directory says so to the next start.
+ * Stores whether this member is in maintenance mode, in which it votes and replicates but gives up
+ * leadership and the VIP. A marker file in the data directory preserves the mode across restarts.
  * Thread-safe.
  */
 public final class OutOfService {
   private final Path file;
   private volatile boolean out;
 
-  /** As it was left in that directory. */
+  /** Loads the maintenance mode from the marker file in the data directory. */
   public OutOfService(Path dataDirectory) {
     this.file = dataDirectory.resolve("out-of-service");
-    // If a disk error hides the answer, the host may be under maintenance and must not get clients.
+    // If a disk error hides whether the marker file exists, assume maintenance mode so that the
+    // host gets no clients.
     this.out = !Files.notExists(file);
   }
 
-  /** Whether it is out of service. */
   public boolean is() {
     return out;
   }
 
   /**
-   * Takes it out, or puts it back.
+   * Turns maintenance mode on or off.
    *
-   * @throws IOException if the next start could not know; nothing has changed then
+   * @throws IOException if the marker file cannot be updated; the mode is then unchanged
    */
   public synchronized void set(boolean wanted) throws IOException {
     if (wanted) {

@@ -20,20 +20,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The way into the log: an entry is proposed, the same bytes again while the log does not answer,
- * until it is applied here. So it may be committed more than once, and has to be one that counts
- * once: by its request, its sequence or its nature. Thread-safe.
+ * Proposes entries to the Raft log and retries until they are applied locally. A retry can commit
+ * an entry twice, so every entry must be idempotent or carry a request ID or sequence number (Raft
+ * paper, section 8). Thread-safe.
  */
 public final class Proposer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Proposer.class);
 
-  /** What holds back entries that not every member could apply. */
+  /** Blocks log entries that some member's software version could not apply. */
   @FunctionalInterface
   public interface Gate {
     /**
-     * Lets an entry pass.
+     * Checks that every member can apply the entry.
      *
-     * @throws LogUnavailableException if it has to wait, and for whom
+     * @throws LogUnavailableException if some member cannot; the message names that member
      */
     void admit(byte[] entry) throws LogUnavailableException;
   }
@@ -58,16 +58,17 @@ public final class Proposer implements AutoCloseable {
     this.tuning = tuning;
   }
 
-  /** The largest entry, in bytes. */
+  /** Returns the maximum size of a log entry in bytes. */
   public int maxEntryBytes() {
     return raft.maxEntryBytes();
   }
 
   /**
-   * Proposes once. Every entry of this node passes here, and the gate that holds back what not
-   * every member reads yet.
+   * Proposes an entry without retrying, after checking that every member can apply it. All of this
+   * member's proposals use this method.
    *
-   * @return done when it is applied here, and whoever hears of entries has heard of it
+   * @return a future that completes when the entry is applied locally and the listeners have been
+   *     notified
    */
   public CompletableFuture<Committed> once(byte[] entry) {
     try {
@@ -81,8 +82,9 @@ public final class Proposer implements AutoCloseable {
   }
 
   /**
-   * Proposes until the entry is applied here, or that is not known in time, which is a {@link
-   * LogUnavailableException}: it may be committed later. A caller that is over cancels it.
+   * Proposes an entry and retries until it is applied locally. On timeout, the future fails with
+   * {@link LogUnavailableException}, but the entry may still commit later. Cancelling the future
+   * stops the retries.
    */
   public CompletableFuture<Committed> propose(byte[] entry, Duration most) {
     Attempt attempt = new Attempt(entry, () -> true, null);
@@ -92,16 +94,18 @@ public final class Proposer implements AutoCloseable {
   }
 
   /**
-   * The same, for as long as it is wanted; cancelled once it is not.
+   * Proposes an entry and retries while {@code wanted} is true, then cancels the future.
    *
-   * @param what it is, for the log, which says each time that it is proposed again
+   * @param what describes the entry in the message that is logged for each retry
    */
   public CompletableFuture<Committed> proposeWhile(
       BooleanSupplier wanted, String what, byte[] entry) {
     return begin(new Attempt(entry, wanted, what));
   }
 
-  /** The same for a caller that blocks. */
+  /**
+   * Proposes an entry with retries and blocks until it is applied locally or the timeout expires.
+   */
   public Committed commit(byte[] entry, Duration most)
       throws LogUnavailableException, InterruptedException {
     CompletableFuture<Committed> done = propose(entry, most);
@@ -116,9 +120,10 @@ public final class Proposer implements AutoCloseable {
   }
 
   /**
-   * Waits until everything is applied here that was acknowledged to anybody before this call.
+   * Waits until this member has applied every entry that was committed before this call (Raft
+   * paper, section 8).
    *
-   * @throws LogUnavailableException if that cannot be had in time; says so in words
+   * @throws LogUnavailableException if the read barrier fails or times out
    */
   public void catchUp() throws LogUnavailableException, InterruptedException {
     long most = tuning.barrierMost().toMillis();
@@ -147,14 +152,14 @@ public final class Proposer implements AutoCloseable {
     return attempt.done;
   }
 
-  /** Fails what is under way, and everything from now on. */
+  /** Fails all pending and future proposals that use retries. */
   @Override
   public void close() {
     closed = true;
     underWay.forEach(Attempt::closed);
   }
 
-  /** An entry on its way; over when it is done, whoever says so. */
+  /** An entry that is retried until its future completes or is cancelled. */
   private final class Attempt {
     private final byte[] entry;
     private final BooleanSupplier wanted;

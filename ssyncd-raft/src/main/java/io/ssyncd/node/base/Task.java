@@ -9,7 +9,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Work of a {@link TaskQueue}: run once, by its thread, and stopped from any. */
+/** A unit of work that a {@link TaskQueue} runs once and that any thread can cancel. */
 public final class Task<T> implements Runnable {
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
@@ -27,33 +27,36 @@ public final class Task<T> implements Runnable {
     this.brief = brief;
   }
 
-  /** One that may take long: it is interrupted when it is stopped. */
+  /** Creates a task that is interrupted when it is cancelled. */
   public static <T> Task<T> of(Callable<T> work) {
     return new Task<>(work, false);
   }
 
-  /** One that is short: nothing interrupts it. */
+  /** Creates a short task that is never interrupted once it has started. */
   public static <T> Task<T> brief(Callable<T> work) {
     return new Task<>(work, true);
   }
 
-  /** Has that told before anybody else hears of the result; before the task is submitted. */
+  /**
+   * Registers a callback that runs before the future from {@link #result} completes. Call before
+   * submitting the task.
+   */
   public Task<T> first(BiConsumer<? super @Nullable T, ? super @Nullable Throwable> that) {
     result = ended.whenComplete(that);
     return this;
   }
 
-  /** What the work returns, or the exception that ended it. */
+  /** Returns a future for the task's return value or exception. */
   public CompletableFuture<T> result() {
     return result;
   }
 
-  /** What it took of a processor, the kernel's part included. */
+  /** Returns the CPU time that the task used, including system time. */
   public long cpuNanos() {
     return cpuNanos;
   }
 
-  /** Interrupts it if it runs, and keeps it from running if it waits. */
+  /** Cancels the task: interrupts it if it is running, and prevents it from starting otherwise. */
   public synchronized void stop() {
     stopped = true;
     late = null;
@@ -62,13 +65,16 @@ public final class Task<T> implements Runnable {
     }
   }
 
-  /** The same, for it takes too long: that is a failure, and its reason. */
+  /**
+   * Cancels the task because it timed out, so that it fails with a {@link TimeoutException} with
+   * the given reason.
+   */
   public synchronized void expire(String why) {
     stop();
     late = why;
   }
 
-  /** Whether somebody called it off. */
+  /** Returns whether the task was cancelled for a reason other than a timeout. */
   public synchronized boolean isCalledOff() {
     return stopped && late == null;
   }
@@ -104,7 +110,10 @@ public final class Task<T> implements Runnable {
     return !stopped;
   }
 
-  /** An interrupt that came too late must not hit the next task. */
+  /**
+   * Clears the thread's interrupt flag, so that a late cancellation does not interrupt the next
+   * task.
+   */
   private synchronized void end() {
     runner = null;
     boolean unused = Thread.interrupted();
@@ -116,7 +125,9 @@ public final class Task<T> implements Runnable {
         : e;
   }
 
-  /** Of this thread; where the JVM does not tell, the time that passed stands for it. */
+  /**
+   * Returns the current thread's CPU time, or the elapsed time if the JVM cannot measure CPU time.
+   */
   private static long cpu() {
     long nanos = THREADS.isCurrentThreadCpuTimeSupported() ? THREADS.getCurrentThreadCpuTime() : -1;
     return nanos < 0 ? System.nanoTime() : nanos;

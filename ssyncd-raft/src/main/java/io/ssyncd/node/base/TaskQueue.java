@@ -11,11 +11,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tasks that block: one at a time, in the order of the calls, on a thread that is there while there
- * is something to do. One that hangs holds no other queue. Thread-safe.
+ * Runs blocking tasks one at a time in submission order. Each queue has its own thread, which exits
+ * when idle, so a hung task does not block other queues. Thread-safe.
  */
 public final class TaskQueue {
-  /** How many may wait. */
+  /** The maximum number of queued tasks. */
   static final int MAX_WAITING = 16;
 
   private final String owner;
@@ -25,8 +25,8 @@ public final class TaskQueue {
   private volatile boolean closed;
 
   /**
-   * @param owner whose tasks they are, for refusals
-   * @param name the thread's
+   * @param owner the name used in rejection messages
+   * @param name the thread name
    */
   public TaskQueue(String owner, String name) {
     this.owner = owner;
@@ -41,7 +41,7 @@ public final class TaskQueue {
     thread.allowCoreThreadTimeOut(true);
   }
 
-  /** Runs a task when those before are done; one too many, or too late, fails at once. */
+  /** Queues a task. The task fails immediately if the queue is full or closed. */
   public synchronized <T> Task<T> submit(Task<T> task) {
     if (closed) {
       task.refuse(owner + " is shutting down");
@@ -57,7 +57,7 @@ public final class TaskQueue {
     return task;
   }
 
-  /** Whether a task runs or waits. */
+  /** Returns whether any task is running or queued. */
   public boolean isBusy() {
     return open.get() > 0;
   }
@@ -72,7 +72,10 @@ public final class TaskQueue {
     open.decrementAndGet();
   }
 
-  /** Stops the task that runs and those that wait, then runs {@code last}, and ends. */
+  /**
+   * Cancels the running and queued tasks, runs {@code last} on the queue's thread, and shuts the
+   * thread down.
+   */
   public synchronized void close(Runnable last) {
     if (closed) {
       return;
@@ -84,7 +87,11 @@ public final class TaskQueue {
     }
     List<Runnable> waiting = new ArrayList<>();
     thread.getQueue().drainTo(waiting);
-    waiting.forEach(Runnable::run); // a stopped one ends at once, without its work
+    waiting.forEach(
+        Runnable
+            ::run); // The drained tasks were cancelled and failed without doing their work, so only
+                    // the final
+    // action remains.
     thread.execute(last);
     thread.shutdown();
   }

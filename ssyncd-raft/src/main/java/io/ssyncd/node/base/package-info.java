@@ -1,6 +1,6 @@
 /**
- * What all parts of a node stand on: its threads and pauses, the way into the log, the data
- * directory, and the fence of a leadership. Internal: no API for programs.
+ * Shared infrastructure of a member: threads, backoff, log proposals, the data directory and leader
+ * fencing. Internal API. Start with {@link NodeLoop} and {@link Proposer}.
  */
 @NullMarked
 package io.ssyncd.node.base;

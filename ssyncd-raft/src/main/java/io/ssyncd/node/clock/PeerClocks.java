@@ -20,7 +20,7 @@ final class PeerClocks {
 
   private final HostClock clock;
 
-  /** By member: how far its wall clock is ahead of this host's monotonic clock. */
+  /** For each member, how far its wall clock is ahead of this host's monotonic clock. */
   private final Map<String, Long> aheadOfSteadyMs = new HashMap<>();
 
   private long previousOwnMs;
@@ -31,9 +31,9 @@ final class PeerClocks {
   }
 
   /**
-   * Takes the current estimates; to be called several times a second.
+   * Updates cluster time from the members' latest clock offsets. Call several times a second.
    *
-   * @param members as sampled since the previous call
+   * @param members the members, sampled since the previous call
    */
   void update(List<LogMember> members, String self) {
     OptionalLong own = clock.aheadOfSteadyMillis();
@@ -43,7 +43,8 @@ final class PeerClocks {
     long ownStepMs = own.getAsLong() - previousOwnMs;
     previousOwnMs = own.getAsLong();
     if (Math.abs(ownStepMs) > MAX_ERROR.toMillis()) {
-      // The offsets are relative to this host's wall clock, and may be from before its step.
+      // This host's wall clock was stepped. Skip this update, because the offsets may have been
+      // measured before the step.
       return;
     }
     aheadOfSteadyMs.keySet().retainAll(members.stream().map(LogMember::name).toList());

@@ -14,31 +14,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whose clock the entries of kernel tables were stamped by, and how far that is ahead of this
- * host's, so that an entry has the age here that it had there. It is the clock of the last member
- * that was seen to collect; a leader that begins to collect tells all it took over anew, in its own
- * time, see {@code LeaderFeed}. What is known of a leader's clock is kept after its death, measured
- * against this host's monotonic clock, which nobody sets.
+ * Estimates how far the clock that timestamped the kernel records is ahead of this host's clock, so
+ * that a record has the same age on every host. That clock belongs to the last leader seen
+ * ingesting, because each new leader converts the timestamps to its own clock; see {@link
+ * TimestampRebase}. The estimate is stored against the local monotonic clock and survives the
+ * leader's death.
  *
- * <p>Nothing is corrected where the clocks differ by no more than the estimate may be wrong, or by
- * less than {@link #LEAST}; and nothing while the clock of who collects has been set in between:
- * the table holds times of two clocks then.
+ * <p>No correction applies if the offset is within the estimate's error or {@link #LEAST}, or after
+ * the leader's clock has jumped.
  *
- * <p>{@link #look} and {@link #own} belong to the node's thread, {@link #aheadMs} to anybody.
+ * <p>Only the node thread may call {@link #look} and {@link #own}; {@link #aheadMs} is thread-safe.
  */
 public final class RecordsClock {
   /**
-   * About what a translation to jiffies is good for; less is not worth to write all entries anew.
+   * Smaller offsets are ignored: they are within the precision of kernel jiffies and do not justify
+   * rewriting all entries.
    */
   static final Duration LEAST = Duration.ofMillis(5);
 
   /**
-   * So long a good estimate is not given up for a worse one: clocks drift apart by 3 ms in it,
-   * which is less than {@link #LEAST}.
+   * How long a precise estimate is preferred over newer, less precise ones. Clocks drift by about 3
+   * ms in this time, which is less than {@link #LEAST}.
    */
   static final Duration KEPT = Duration.ofMinutes(1);
 
-  /** What whole milliseconds of both clocks may add to the difference of two estimates. */
+  /**
+   * The error that rounding both clocks to milliseconds can add to the difference between two
+   * estimates.
+   */
   private static final long ROUNDED_MS = 2;
 
   private static final long WORTH_SAYING_MS = 100;
@@ -49,15 +52,15 @@ public final class RecordsClock {
   private final Runnable changed;
   private volatile long aheadMs;
 
-  /** Null: nobody was seen to collect, or this member does. */
+  /** The leader whose clock timestamped the records; null if unknown or if it is this member. */
   private @Nullable String collector;
 
-  /** By how much the collector's clock was ahead of our monotonic one. */
+  /** How far the leader's wall clock is ahead of this host's monotonic clock. */
   private long aheadOfSteadyMs;
 
   private Duration error = Duration.ZERO;
 
-  /** When that was measured, on our monotonic clock. */
+  /** The time of the last offset measurement, on this host's monotonic clock. */
   private long measuredMs;
 
   private boolean known;
@@ -65,7 +68,7 @@ public final class RecordsClock {
   private boolean wasSet;
 
   /**
-   * @param changed told of a new {@link #aheadMs}, on the thread of {@link #look}
+   * @param changed called on the node thread when {@link #aheadMs} changes
    */
   public RecordsClock(HostClock clock, Runnable changed) {
     this.clock = clock;
@@ -73,20 +76,26 @@ public final class RecordsClock {
     this.changed = changed;
   }
 
-  /** How far the clock that stamped the entries is ahead of this host's, in milliseconds. */
+  /**
+   * Returns how far the clock that timestamped the kernel records is ahead of this host's clock, in
+   * milliseconds.
+   */
   public long aheadMs() {
     return aheadMs;
   }
 
-  /** This member stamps from now on, and has told anew what others stamped. */
+  /**
+   * Resets the offset to zero. Called once this leader has converted all record timestamps to its
+   * own clock.
+   */
   void own() {
     forget(null);
     use(0);
   }
 
   /**
-   * Notes which member collects, and updates the estimates of all members' clocks. To be called
-   * several times a second.
+   * Determines which leader is ingesting and updates the clock offset estimates. Call several times
+   * a second.
    */
   public void look(List<Members.Known> members, String self) {
     peers.update(members.stream().map(Members.Known::member).toList(), self);
@@ -97,8 +106,8 @@ public final class RecordsClock {
   }
 
   /**
-   * @param oursMs how far our wall clock is ahead of our monotonic one: read once, or a thread that
-   *     is kept waiting in between takes the wait for a difference of clocks
+   * @param oursMs how far the local wall clock is ahead of the monotonic clock; read only once,
+   *     because a thread pause between two readings would look like a clock offset
    */
   private void look(List<Members.Known> members, String self, long oursMs) {
     for (Members.Known each : members) {
@@ -122,7 +131,7 @@ public final class RecordsClock {
     long ahead = aheadOfSteadyMs - oursMs;
     long slack = Math.max(LEAST.toMillis(), error.toMillis());
     long wanted = Math.abs(ahead) <= slack ? 0 : ahead;
-    // An estimate that moves a little must not have every entry written anew.
+    // Ignore small changes of the estimate, because each change rewrites every kernel entry.
     if (Math.abs(wanted - aheadMs) > slack) {
       use(wanted);
     }
@@ -154,8 +163,9 @@ public final class RecordsClock {
   }
 
   /**
-   * Whether what is known is better and still holds: the way to a busy member takes longer for a
-   * while, and an estimate that comes and goes with that would have entries written anew each time.
+   * Returns whether a new measurement is less precise than the current estimate and consistent with
+   * it. Ignoring such measurements avoids rewriting kernel entries whenever a busy member's
+   * round-trip time varies.
    */
   private boolean isWorse(ClockOffset offset, long now) {
     long mostApart = error.plus(offset.error()).toMillis() + ROUNDED_MS;
@@ -169,7 +179,7 @@ public final class RecordsClock {
       return;
     }
     aheadMs = ahead;
-    // An estimate moves by some milliseconds all the time.
+    // Log only large changes, because the estimate constantly varies by a few milliseconds.
     if (ahead != 0 && Math.abs(ahead - saidMs) >= WORTH_SAYING_MS) {
       saidMs = ahead;
       log.info(

@@ -16,8 +16,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table as a sink is to see it: entries of kernel tables in the time of this host, whatever
- * clock stamped them. Digests are those of what is replicated. Thread-safe.
+ * A view of the replicated state that converts the timestamps of kernel records to this host's
+ * clock. Digests still describe the unconverted records. Thread-safe.
  */
 public final class RecordsInOwnTime implements TableView {
   private final TableView table;
@@ -25,7 +25,8 @@ public final class RecordsInOwnTime implements TableView {
   private final HostClock clock;
 
   /**
-   * @param aheadMs how far the clock that stamped the entries is ahead of this host's
+   * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
+   *     clock
    */
   public RecordsInOwnTime(TableView table, LongSupplier aheadMs) {
     this(table, aheadMs, HostClock.system());
@@ -57,7 +58,7 @@ public final class RecordsInOwnTime implements TableView {
         : OptionalLong.of(at.getAsLong() + aheadOfClusterTimeMs(scope.kind()));
   }
 
-  /** How far the times that this host gives to records of a kind are ahead of cluster time. */
+  /** Returns how far this host's timestamps for a record kind are ahead of cluster time. */
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
@@ -70,7 +71,10 @@ public final class RecordsInOwnTime implements TableView {
     return aheadMs.getAsLong() == 0 ? table.groups(scope) : TableView.super.groups(scope);
   }
 
-  /** The leader's view: its records are in its own time already, but the watermarks are not. */
+  /**
+   * Returns a view for the leader, whose records already use its own clock. Only the times of clear
+   * and purge commands are converted.
+   */
   public static TableView ofLeader(TableView table) {
     return new RecordsInOwnTime(table, () -> 0);
   }

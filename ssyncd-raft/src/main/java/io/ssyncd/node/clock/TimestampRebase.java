@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A new leader tells what it took over anew, in its own time, before it collects: so that all times
- * of the table are of one clock, whoever reads them next. It is done once a term, for all kinds
- * that have such times; where clocks agree there is nothing to tell. On the node's thread.
+ * Converts the timestamps of all kernel records to a new leader's clock and replicates them again
+ * before ingest starts. All timestamps in the replicated state then come from one clock. Runs once
+ * per term on the node thread, and only if the clocks differ.
  */
 public final class TimestampRebase {
   private static final Logger log = LoggerFactory.getLogger(TimestampRebase.class);
@@ -30,9 +30,9 @@ public final class TimestampRebase {
   private @Nullable CompletableFuture<Void> begun;
 
   /**
-   * @param table as it is replicated
-   * @param intake brings changes of this term to the log
-   * @param drained done when what the intake took is committed
+   * @param table the replicated state with unconverted timestamps
+   * @param intake the queue that submits this term's changes to the Raft log
+   * @param drained supplies a future that completes when the queued changes are committed
    */
   public TimestampRebase(
       TableView table,
@@ -49,12 +49,15 @@ public final class TimestampRebase {
     this.loop = loop;
   }
 
-  /** The table as a sink of this host is to see it. */
+  /** Returns the replicated state with timestamps converted to this host's clock. */
   public TableView inOwnTime() {
     return new RecordsInOwnTime(table, clock::aheadMs);
   }
 
-  /** Whether the table's times are of this host's clock; then they are of it from now on. */
+  /**
+   * Returns whether the record timestamps already match this host's clock. If so, makes the local
+   * clock the reference from now on.
+   */
   public boolean needless() {
     boolean same = clock.aheadMs() == 0;
     if (same) {
@@ -64,8 +67,8 @@ public final class TimestampRebase {
   }
 
   /**
-   * Tells, unless it is doing so already; done, on the node's thread, when that is committed or the
-   * term is over.
+   * Starts the timestamp conversion unless it is running. The future completes on the node thread
+   * when the records are committed or the term ends.
    */
   public CompletableFuture<Void> begin() {
     CompletableFuture<Void> done = begun;
@@ -88,7 +91,10 @@ public final class TimestampRebase {
     return done;
   }
 
-  /** As many as the intake takes; the others once these are committed. */
+  /**
+   * Queues converted records until the ingest queue is full, and continues after those are
+   * committed.
+   */
   private void tell(
       List<SessionRecord> records, int from, long ahead, CompletableFuture<Void> done) {
     int next = from;

@@ -11,28 +11,34 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * Answers of a member whose table is frozen. As bytes: {@code status u8}, then for
+ * Responds to comparison requests from a frozen copy of the replicated state. A response is {@code
+ * status u8}, followed by:
  *
- * <pre>
- * Summary  index i64 | rest text | more u8 | n u16 | n times: scope | records u32 | digest i64
- * Buckets  n u32 | digest i64[n]
- * Records  more u8 | n u16 | n times: length u16, record as {@link RecordCodec} has it
- * </pre>
+ * <ul>
+ *   <li>Summary: {@code index i64 | metadata text | more u8 | n u16}, then n times {@code scope |
+ *       count u32 | digest i64}
+ *   <li>Buckets: {@code n u32 | digest i64[n]}
+ *   <li>Records: {@code more u8 | n u16}, then n times {@code length u16} and a record in {@link
+ *       RecordCodec} format
+ * </ul>
  */
 final class Answers {
-  /** The answer follows. */
+  /** Response status: the request succeeded, and any payload follows. */
   static final byte OK = 0;
 
-  /** The mark was not applied yet. */
+  /** Response status: this member has not applied the comparison's marker entry yet. */
   static final byte WAIT = 1;
 
-  /** Nothing is known of that request: its time is over. */
+  /** Response status: the comparison is unknown or has expired. */
   static final byte GONE = 2;
 
-  /** This member takes part in too many comparisons. */
+  /** Response status: this member takes part in too many comparisons. */
   static final byte BUSY = 3;
 
-  /** An answer ends before it is larger; below what the log carries. */
+  /**
+   * The maximum size of the records in one response, which keeps it below the transport's message
+   * limit.
+   */
   private static final int MOST_BYTES = 192 * 1024;
 
   private final FrozenTables tables;
@@ -42,9 +48,9 @@ final class Answers {
   }
 
   /**
-   * Answers; takes up to a second for a million records.
+   * Returns the encoded response. Takes up to a second for a million records.
    *
-   * @throws IllegalArgumentException if the question makes no sense
+   * @throws IllegalArgumentException if the request is invalid
    */
   byte[] answer(Question question) throws IOException {
     if (question instanceof Question.Prepare) {
@@ -92,7 +98,10 @@ final class Answers {
     }
   }
 
-  /** Feeds may be many, and a text is bounded. */
+  /**
+   * Truncates text to fit {@code writeUTF}, and appends a hash so that differences remain
+   * detectable.
+   */
   private static String shortened(String text) {
     return text.length() > 8000 ? text.substring(0, 8000) + "... " + text.hashCode() : text;
   }

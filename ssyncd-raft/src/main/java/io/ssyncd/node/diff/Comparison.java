@@ -24,10 +24,11 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One comparison of two members, by the member that was asked for it. Blocks; used by one thread.
+ * Runs one comparison of two members' replicated state, on the member that received the operator's
+ * command. Blocking and not thread-safe.
  */
 final class Comparison {
-  /** How long both may take to apply the mark. */
+  /** How long to wait for a member to apply the log entry at which the states are compared. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private static final long POLL_MS = 20;
@@ -42,14 +43,14 @@ final class Comparison {
   private final List<TableDiff.RecordDiff> records = new ArrayList<>();
   private boolean more;
 
-  /** Puts a question to a member and waits. */
+  /** Sends a request to a member and waits for the response. */
   interface Ask {
     byte[] ask(String member, Question question)
         throws LogUnavailableException, InterruptedException;
   }
 
   /**
-   * @param most how many differing records are wanted
+   * @param most the maximum number of differing records to list
    */
   Comparison(UUID request, String first, String second, int most, Ask ask) {
     this.request = request;
@@ -59,7 +60,10 @@ final class Comparison {
     this.ask = ask;
   }
 
-  /** Before the mark is proposed: both will freeze their tables at it. */
+  /**
+   * Instructs both members to freeze a copy of their state when they apply the marker entry. Call
+   * before proposing that entry.
+   */
   void prepare() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
       byte[] answer = ask.ask(member, new Question.Prepare(request));
@@ -70,14 +74,14 @@ final class Comparison {
     }
   }
 
-  /** What a member holds. */
+  /** One member's record count and digest for each farm, table and map at a log index. */
   private record Summary(long index, String rest, SortedMap<Scope, Held> scopes) {}
 
   private record Held(long records, long digest) {
     private static final Held NOTHING = new Held(0, 0);
   }
 
-  /** After the mark is committed. */
+  /** Compares the two frozen copies. Call after the marker entry is committed. */
   TableDiff compare() throws LogUnavailableException, InterruptedException {
     try {
       Summary one = summary(first);
@@ -104,13 +108,13 @@ final class Comparison {
     }
   }
 
-  /** At the end: lets both forget the tables; they would do so by themselves later. */
+  /** Lets both members release their frozen copies before the copies expire. */
   void done() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
         byte[] unused = ask.ask(member, new Question.Done(request));
       } catch (LogUnavailableException e) {
-        // Its minute will be over.
+        // The member releases its frozen copy automatically after one minute.
       }
     }
   }
@@ -203,7 +207,10 @@ final class Comparison {
     }
   }
 
-  /** Waits until the member has applied the mark. */
+  /**
+   * Sends a request and returns the response payload, retrying until the member has applied the
+   * marker entry.
+   */
   private DataInputStream answer(String member, Question question)
       throws IOException, LogUnavailableException, InterruptedException {
     long until = System.nanoTime() + PATIENCE.toNanos();

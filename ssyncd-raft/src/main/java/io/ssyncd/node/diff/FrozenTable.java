@@ -7,7 +7,7 @@ import io.ssyncd.table.TableCopy;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A table as it was at a mark. Used by one thread at a time. */
+/** A copy of the replicated state at one log index, used to compare members. Not thread-safe. */
 final class FrozenTable {
   private final TableCopy copy;
   private final String rest;
@@ -15,7 +15,7 @@ final class FrozenTable {
   private @Nullable ScopeBuckets last;
 
   /**
-   * @param rest what is replicated beside the records, in words
+   * @param rest a description of the replicated state other than records, such as the epoch
    */
   FrozenTable(TableCopy copy, String rest) {
     this.copy = copy;
@@ -38,7 +38,7 @@ final class FrozenTable {
     return copy.records().getOrDefault(scope, List.of());
   }
 
-  /** The buckets of a scope; those that were asked for last are remembered. */
+  /** Returns the hash buckets of a farm, table or map. The last result is cached. */
   ScopeBuckets buckets(Scope scope, int count) {
     ScopeBuckets known = last;
     if (known == null || !scope.equals(lastScope) || known.count() != count) {

@@ -11,12 +11,12 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tables that are frozen for comparisons: {@value #MOST} at most, each for a minute after it
- * was last asked for. A frozen table is references, some 10 MB for a million records, and keeps
- * what the table drops meanwhile. Thread-safe.
+ * Holds up to {@value #MOST} frozen copies of the replicated state for comparisons, each until one
+ * minute after its last use. A copy needs about 10 MB of references per million records, and keeps
+ * deleted records in memory. Thread-safe.
  */
 final class FrozenTables implements TableListener {
-  /** How many comparisons a member takes part in at once. */
+  /** The maximum number of comparisons in which a member takes part at once. */
   static final int MOST = 2;
 
   private static final Duration KEPT = Duration.ofMinutes(1);
@@ -33,7 +33,10 @@ final class FrozenTables implements TableListener {
     this.table = table;
   }
 
-  /** Will freeze the table at the mark of that request; false if there are too many. */
+  /**
+   * Registers a comparison, so that the state is copied when its marker entry is applied. Returns
+   * false if too many are registered.
+   */
   synchronized boolean prepare(UUID request) {
     dropOld();
     if (!waiting.containsKey(request) && waiting.size() == MOST) {
@@ -43,12 +46,15 @@ final class FrozenTables implements TableListener {
     return true;
   }
 
-  /** Whether that request is known. */
+  /** Returns whether the comparison is registered and has not expired. */
   synchronized boolean isKnown(UUID request) {
     return waiting.containsKey(request);
   }
 
-  /** The table as it was at that request's mark; null before it, and when it was dropped. */
+  /**
+   * Returns the comparison's frozen copy, or null if its marker entry is not applied yet or the
+   * copy was released.
+   */
   synchronized @Nullable FrozenTable of(UUID request) {
     Waiting known = waiting.get(request);
     if (known == null) {
@@ -62,13 +68,16 @@ final class FrozenTables implements TableListener {
     waiting.remove(request);
   }
 
-  /** Drops what nobody asks for any more; to be called now and then. */
+  /** Releases the copies that have been unused for a minute. Call periodically. */
   synchronized void dropOld() {
     long now = System.nanoTime();
     waiting.values().removeIf(each -> now - each.usedNanos > KEPT.toNanos());
   }
 
-  /** By the thread that applies entries: the table is as the mark left it. */
+  /**
+   * Copies the state when a registered marker entry is applied. Runs on the apply thread, so the
+   * copy matches that log index exactly.
+   */
   @Override
   public synchronized void applied(long index, @Nullable Entry entry, Outcome outcome) {
     if (waiting.isEmpty() || !(entry instanceof Entry.Mark mark)) {

@@ -11,40 +11,45 @@ import java.io.UncheckedIOException;
 import java.util.UUID;
 
 /**
- * What a member asks another one about its table. As bytes: {@code version u8 | step u8 | request
- * u64 u64}, then what the step needs; texts as {@link DataOutputStream#writeUTF} has them.
+ * A request for part of another member's replicated state during a comparison. The encoding is
+ * {@code version u8 | type u8 | request u64 u64}, followed by the type's fields. Strings use {@link
+ * DataOutputStream#writeUTF}.
  */
 sealed interface Question {
-  /** A change of the bytes needs another number; who does not know it refuses. */
+  /**
+   * The version of the wire format. Increase it for any change; members reject unknown versions.
+   */
   byte VERSION = 1;
 
-  /** Which comparison it belongs to, and which mark freezes the table. */
+  /** Returns the ID of the comparison, which is also the ID of its marker entry in the Raft log. */
   UUID request();
 
-  /** Freeze the table when you apply the mark of that request. */
+  /**
+   * Instructs a member to freeze a copy of its state when it applies the comparison's marker entry.
+   */
   record Prepare(UUID request) implements Question {}
 
   /**
-   * What do you hold?
+   * Requests the record count and digest of each farm, table and map.
    *
-   * @param after how many scopes were told already
+   * @param after the number of results already received
    */
   record Summary(UUID request, int after) implements Question {}
 
-  /** The digests of a scope's buckets? */
+  /** Requests the digests of the hash buckets of one farm, table or map. */
   record Buckets(UUID request, Scope scope, int count) implements Question {}
 
   /**
-   * The records of a bucket?
+   * Requests the records of one hash bucket.
    *
-   * @param after how many of them were told already
+   * @param after the number of records already received
    */
   record Records(UUID request, Scope scope, int count, int bucket, int after) implements Question {}
 
-  /** Nothing more will be asked. */
+  /** Ends the comparison, so that the member can release its frozen copy. */
   record Done(UUID request) implements Question {}
 
-  /** The bytes of it. */
+  /** Returns this request in wire format. */
   default byte[] encode() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
@@ -94,9 +99,9 @@ sealed interface Question {
   }
 
   /**
-   * Reads one.
+   * Parses a request from wire format.
    *
-   * @throws IllegalArgumentException naming what is wrong
+   * @throws IllegalArgumentException if the bytes are malformed or have an unsupported version
    */
   static Question decode(byte[] bytes) {
     try (DataInputStream from = new DataInputStream(new ByteArrayInputStream(bytes))) {

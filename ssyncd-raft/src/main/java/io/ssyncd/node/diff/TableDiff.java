@@ -6,15 +6,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the tables of two members differ at one index of the log.
+ * The differences between two members' replicated state at one log index.
  *
- * @param first a member's name
- * @param second the other one's
- * @param index of the entry at which they were compared
- * @param scopes all farms and tables that either holds records of
- * @param records the records that differ, at most as many as were asked for
- * @param more whether there are more than these
- * @param rest what else differs that is replicated, in words: epoch, feeds
+ * @param first the first member's name
+ * @param second the second member's name
+ * @param index the log index of the comparison
+ * @param scopes all farms, tables and maps for which either member has records
+ * @param records the differing records, up to the requested limit
+ * @param more whether further records differ
+ * @param rest descriptions of other differences, such as in the epoch or the started farms
  */
 public record TableDiff(
     String first,
@@ -30,25 +30,25 @@ public record TableDiff(
     rest = List.copyOf(rest);
   }
 
-  /** Whether both hold the same. */
+  /** Returns whether both members have identical state. */
   public boolean equal() {
     return rest.isEmpty() && scopes.stream().allMatch(ScopeDiff::equal);
   }
 
   /**
-   * A farm or table.
+   * The comparison result for one farm, table or map.
    *
-   * @param first how many records the first member holds of it
-   * @param second how many the second one does
-   * @param equal whether their digests are the same
+   * @param first the first member's record count
+   * @param second the second member's record count
+   * @param equal whether the digests match
    */
   public record ScopeDiff(Scope scope, long first, long second, boolean equal) {}
 
   /**
-   * A record that differs.
+   * A record that differs between the two members.
    *
-   * @param first as the first member has it; null if it has not
-   * @param second as the second one has it; null if it has not
+   * @param first the first member's version; null if absent
+   * @param second the second member's version; null if absent
    */
   public record RecordDiff(
       Scope scope, @Nullable SessionRecord first, @Nullable SessionRecord second) {}

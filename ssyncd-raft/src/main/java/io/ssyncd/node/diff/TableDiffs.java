@@ -17,9 +17,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
-/** Compares the tables of two members, and answers those that do. Thread-safe. */
+/**
+ * Compares the replicated state of two members, and responds to other members' comparison requests.
+ * Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable {
-  /** The most differing records that one comparison names. */
+  /** The maximum number of differing records that one comparison lists. */
   public static final int MAX_RECORDS = 10_000;
 
   private static final int MAX_WAITING = 16;
@@ -33,18 +38,18 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private final ThreadPoolExecutor thread;
 
   /**
-   * Of a member; answers nobody before {@link #begin}.
+   * Creates an instance that receives no remote requests until {@link #begin} is called.
    *
-   * @param self its name
+   * @param self this member's name
    */
   public TableDiffs(ReplicatedLog raft, SessionTable table, String self) {
     this(raft, table, self, raft::propose);
   }
 
   /**
-   * The same.
+   * Creates an instance with a custom way to propose marker entries.
    *
-   * @param propose brings an entry to the log
+   * @param propose submits an entry to the Raft log
    */
   public TableDiffs(
       ReplicatedLog raft,
@@ -67,17 +72,17 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     thread.allowCoreThreadTimeOut(true);
   }
 
-  /** Answers from now on, in a program that is asked nothing else. */
+  /** Registers this object as the Raft log's only handler for requests from other members. */
   public void begin() {
     raft.answer(this);
   }
 
-  /** What has to hear of every entry, from the first on. */
+  /** Returns the listener that the caller must register before the first log entry is applied. */
   public TableListener listener() {
     return tables;
   }
 
-  /** Lets tables go that nobody asks for any more; to be called now and then. */
+  /** Releases expired frozen copies of the replicated state. Call periodically. */
   public void tick() {
     tables.dropOld();
   }
@@ -106,13 +111,14 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   }
 
   /**
-   * Compares; blocks.
+   * Compares two members' replicated state. Blocks.
    *
-   * @param first a member's name
-   * @param second another one's
-   * @param most how many differing records are wanted, up to {@value #MAX_RECORDS}
-   * @throws IllegalArgumentException if these are not two members
-   * @throws LogUnavailableException if no mark can be committed, or one of them does not answer
+   * @param first the first member's name
+   * @param second the second member's name
+   * @param most the maximum number of differing records to list, up to {@value #MAX_RECORDS}
+   * @throws IllegalArgumentException if the names are not two different members
+   * @throws LogUnavailableException if the marker entry cannot be committed or a member does not
+   *     respond
    */
   public TableDiff compare(String first, String second, int most)
       throws LogUnavailableException, InterruptedException {
@@ -169,7 +175,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     }
   }
 
-  /** Answers no more. */
+  /** Stops the thread that handles comparison requests. */
   @Override
   public void close() {
     thread.shutdownNow();

@@ -15,46 +15,68 @@ import org.jspecify.annotations.Nullable;
 final class Backlog {
 
   /**
-   * The cost of a record until one has been measured. Pound's is in docs/internals/benchmark.md.
+   * The assumed time to write one record until it has been measured; see
+   * docs/internals/benchmark.md.
    */
   private static final long PROXY_RECORD_NANOS = 200_000;
 
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
-  /** The duration of a smaller write is mostly fixed cost, so it can only lower the estimate. */
+  /**
+   * A write of fewer records is dominated by fixed costs, so it may only lower the per-record
+   * estimate.
+   */
   private static final long SAMPLE_RECORDS = 500;
 
   /** The estimate is the median of this many samples, so one stalled write does not change it. */
   private static final int SAMPLES = 5;
 
-  /** A backlog of more than this many times the allowed delay is reported at once. */
+  /**
+   * A backlog that needs more than this multiple of the allowed failover delay is reported
+   * immediately.
+   */
   private static final int OBVIOUS_FACTOR = 2;
 
-  /** A smaller excess must last this long, because one slow write is not worth an alarm. */
+  /**
+   * How long a backlog must slightly exceed the allowed failover delay before it is reported, so
+   * that one slow write raises no alarm.
+   */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
   private final long[] samples = new long[SAMPLES];
   private int nextSample;
   private long recordNanos;
 
-  /** The changes since the feed was opened, and how many of them are known to be in the sink. */
+  /**
+   * The number of record changes since replication started, and how many of them have been written
+   * locally.
+   */
   private long changes;
 
   private long written;
 
-  /** How often the sink lost its contents, and for how many of those it has been refilled. */
+  /**
+   * How often Pound or the kernel lost its records, and how many of those losses have been
+   * repaired.
+   */
   private long losses = 1;
 
   private long refills;
 
   private @Nullable Write running;
 
-  /** When the running write was first seen to have written all records; it then verifies them. */
+  /**
+   * The time at which the running write had sent all records and began to verify them; null before
+   * that.
+   */
   private @Nullable Long writtenNanos;
 
   private @Nullable Long excessSinceNanos;
 
-  /** The state at the start of a write, which is what a successful write brings the sink to. */
+  /**
+   * The counters at the start of a write. A successful write covers all changes and losses up to
+   * these values.
+   */
   record Write(long changes, long losses, long startNanos) {}
 
   Backlog(Feed feed) {
@@ -94,13 +116,13 @@ final class Backlog {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
     if (records > 0) {
-      // A takeover does not wait for the verification.
+      // Exclude the verification time, because a failover does not wait for verification.
       long endNanos = writtenNanos == null ? nowNanos : writtenNanos;
       sample(records, (endNanos - write.startNanos()) / records);
     }
   }
 
-  /** A large write counts as several samples. */
+  /** Updates the estimated write time per record. A large write counts as several samples. */
   private void sample(long records, long nanosPerRecord) {
     long weight = Math.max(records / SAMPLE_RECORDS, nanosPerRecord < recordNanos ? 1 : 0);
     for (int i = 0; i < Math.min(weight, SAMPLES); i++) {

@@ -1,8 +1,8 @@
 package io.ssyncd.node.feed;
 
 /**
- * Bounds what some work takes of one core: whoever took time waits until it is a small enough part
- * of what has passed. Thread-safe.
+ * Limits background work to a percentage of one CPU core by enforcing a proportional pause after
+ * each task. Thread-safe.
  */
 final class CpuBudget {
   private static final long SECOND = 1_000_000_000L;
@@ -14,17 +14,17 @@ final class CpuBudget {
   private long second;
   private long freeNanos = beganNanos;
 
-  /** At most so much of a core, over any time that is long against one piece of the work. */
+  /** Creates a budget that allows the given percentage of one core, averaged over many tasks. */
   CpuBudget(int percent) {
     this.percent = percent;
   }
 
-  /** Whether the next piece may begin. */
+  /** Returns whether the pause after the previous task is over, so that the next task may start. */
   synchronized boolean isFree(long nowNanos) {
     return nowNanos - freeNanos >= 0;
   }
 
-  /** A piece of the work has ended that took so much of a processor. */
+  /** Records the CPU time of a finished task and extends the pause accordingly. */
   synchronized void spent(long cpuNanos, long nowNanos) {
     long begin = freeNanos - nowNanos > 0 ? freeNanos : nowNanos;
     freeNanos = begin + cpuNanos * (100 - percent) / percent;
@@ -32,7 +32,7 @@ final class CpuBudget {
     spent[(int) (second % WINDOW)] += cpuNanos;
   }
 
-  /** What was taken over the last minute, as a part of one core. */
+  /** Returns the CPU usage over the last minute as a fraction of one core. */
   synchronized double share(long nowNanos) {
     roll(nowNanos);
     long sum = 0;
@@ -42,7 +42,7 @@ final class CpuBudget {
     return (double) sum / (WINDOW * SECOND);
   }
 
-  /** The bound, as a part of one core. */
+  /** Returns the CPU limit as a fraction of one core. */
   double bound() {
     return percent / 100.0;
   }

@@ -10,12 +10,15 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the readiness of one live feed from its endpoint's verdict, its last write and its
- * backlog. It runs on the node's thread.
+ * Computes the failover readiness of one farm or record kind from the endpoint's own check, the
+ * last write and the backlog. Runs on the node thread.
  */
 public final class FeedReadiness {
 
-  /** A proxy that runs this long on a standby without clients is not one that starts on demand. */
+  /**
+   * A proxy that runs this long on a standby is assumed to run permanently, rather than being
+   * started on promotion.
+   */
   private static final Duration STANDBY_PROOF = Duration.ofSeconds(10);
 
   /** A proxy counts as being in use for this long after a client's last change. */
@@ -27,13 +30,22 @@ public final class FeedReadiness {
   private @Nullable Long idleSinceNanos;
   private boolean everConnected;
 
-  /** Whether the proxy has run on this standby for {@link #STANDBY_PROOF} since the feed opened. */
+  /**
+   * Whether the proxy has run on this standby for {@link #STANDBY_PROOF} since its replication
+   * started.
+   */
   private boolean ranOnStandby;
 
-  /** Whether the proxy is absent and did not end after a demotion, as one does that is stopped. */
+  /**
+   * Whether the proxy disconnected unexpectedly. A proxy that exits after this member stepped down
+   * is assumed to have been stopped on purpose.
+   */
   private boolean failed;
 
-  /** The number of failed writes when the host last had a problem, which explains them. */
+  /**
+   * The number of failed writes when the host last had a known problem. Those failures are
+   * attributed to that problem.
+   */
   private long explainedFailures;
 
   private boolean wasConnected;
@@ -41,13 +53,13 @@ public final class FeedReadiness {
   private boolean writtenAsLeader;
 
   /**
-   * How this member is set up for a feed, and its role.
+   * This member's role and its settings for one farm or record kind.
    *
    * @param caughtUp whether the member has applied the committed log once since its start
-   * @param configured whether this host's configuration names the feed
-   * @param writtenOnPromotion whether {@code promotion.write} includes its kind
-   * @param keptCurrent whether a follower writes it continuously
-   * @param longInterval whether the operator allows more than a second between those writes
+   * @param configured whether this host's configuration names the farm or kind
+   * @param writtenOnPromotion whether {@code promotion.write} includes the kind
+   * @param keptCurrent whether standby sync is enabled
+   * @param longInterval whether the standby sync interval exceeds one second
    * @param vipFollowsLeader whether a track file moves the VIP to the leader
    */
   public record Setup(
@@ -113,7 +125,7 @@ public final class FeedReadiness {
         .worse(backlog(setup, records, nowNanos));
   }
 
-  /** Any thread may call this. */
+  /** Returns whether a client has used the proxy in the last two seconds. Thread-safe. */
   boolean hasClients(long nowNanos) {
     Long last = trafficNanos;
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
@@ -165,7 +177,10 @@ public final class FeedReadiness {
         : null;
   }
 
-  /** Judges a proxy whose endpoint predates {@link io.ssyncd.node.Endpoint#readiness}. */
+  /**
+   * Computes the readiness of a proxy whose endpoint does not implement {@link
+   * io.ssyncd.node.Endpoint#readiness}.
+   */
   private Readiness releasedProxyRules() {
     if (local.source().sendsNoEvents()) {
       return Readiness.notReplicating("Pound sends no session events");

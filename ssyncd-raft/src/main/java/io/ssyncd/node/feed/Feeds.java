@@ -37,16 +37,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which feeds are live, and their local ends: what the configuration names, and what operators
- * started, less what they stopped. Open on every member that is no witness, whoever leads. On the
- * node's thread, but for {@link #all}, {@link #isSecret}, {@link #missing}, {@link #warning} and
- * where sessions are.
+ * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
+ * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
+ * its role. Confined to the node thread, except for {@link #all}, {@link #isSecret}, {@link
+ * #missing}, {@link #warning} and the {@link HostRecords} methods.
  */
 public final class Feeds implements HostRecords {
-  /** How many feeds may be live on a node: each has threads and a connection. */
+  /**
+   * The maximum number of replicated farms and record kinds, because each needs threads and a
+   * connection.
+   */
   public static final int MAX_FEEDS = 256;
 
-  /** Of so many feeds it is told what they lack. */
+  /** The maximum number of farms or record kinds that a status message lists. */
   private static final int MAX_NAMED = 3;
 
   private static final Logger log = LoggerFactory.getLogger(Feeds.class);
@@ -60,30 +63,38 @@ public final class Feeds implements HostRecords {
   private final Listener listener;
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
 
-  /** Those that are being closed, and when they are. */
+  /** The feeds that are being closed, each with a future that completes when it is closed. */
   private final SortedMap<Feed, CompletableFuture<Void>> closing = new TreeMap<>();
 
   private final Map<Feed, FeedCounters> counters = new HashMap<>();
   private volatile List<LocalFeed> shown = List.of();
 
-  /** The same: who shows a table asks for each of a million records. */
+  /**
+   * A thread-safe index of the active feeds, because listing the replicated state needs one lookup
+   * per record.
+   */
   private volatile Map<Feed, LocalFeed> byFeed = Map.of();
 
   private volatile int tooMany;
   private boolean closed;
 
-  /** Hears of feeds, on the node's thread. */
+  /**
+   * Is notified on the node thread when the replication of a farm or record kind starts or stops.
+   */
   public interface Listener {
-    /** A local end was opened. */
+    /** Called after an attempt to open the feed's local endpoint. */
     void opened(LocalFeed feed);
 
-    /** A local end is about to be closed: nothing may use it after this call. */
+    /**
+     * Called before the feed's local endpoint is closed. The listener must not use the feed
+     * afterwards.
+     */
     void closing(LocalFeed feed);
   }
 
   /**
-   * @param writeMost a sink that writes for longer is interrupted
-   * @param written what a promotion writes
+   * @param writeMost the time after which a write to a sink is interrupted
+   * @param written the record kinds that a promotion writes
    */
   public Feeds(
       List<Feed> configured,
@@ -104,16 +115,16 @@ public final class Feeds implements HostRecords {
     }
   }
 
-  /** Those that the configuration names. */
+  /** Returns the farms and record kinds named in the configuration. */
   public List<Feed> configured() {
     return configured;
   }
 
   /**
-   * The configuration names others, or says something else of them.
+   * Applies a reloaded configuration.
    *
-   * @param kinds what opens them from now on
-   * @param again those that are to be opened anew for that
+   * @param kinds the endpoint factories to use from now on
+   * @param again selects the active feeds to close and reopen
    */
   public void exchange(List<Feed> feeds, Collection<EndpointFactory> kinds, Predicate<Feed> again) {
     configured = List.copyOf(feeds);
@@ -124,12 +135,12 @@ public final class Feeds implements HostRecords {
     reconcile();
   }
 
-  /** All live feeds, in their order. */
+  /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
   public List<LocalFeed> all() {
     return shown;
   }
 
-  /** Those of these kinds that could be opened, one kind after the other. */
+  /** Returns the successfully opened feeds of the given record kinds, in the order of the kinds. */
   public List<LocalFeed> open(Collection<Kind> kinds) {
     return kinds.stream()
         .flatMap(kind -> shown.stream().filter(local -> local.feed().kind() == kind))
@@ -137,7 +148,10 @@ public final class Feeds implements HostRecords {
         .toList();
   }
 
-  /** Whether the key of a record is a secret, as far as this host knows: else it counts as one. */
+  /**
+   * Returns whether a record's key may contain a secret. Session keys of farms that this host does
+   * not know count as secret.
+   */
   public boolean isSecret(SessionKey key) {
     return ask(key, its -> its.isSecret(key), key.kind().isProxy());
   }
@@ -182,7 +196,10 @@ public final class Feeds implements HostRecords {
     return shown.stream().anyMatch(local -> local.readiness().hasClients(System.nanoTime()));
   }
 
-  /** What the last writes should have put in place and did not, in words; null if nothing. */
+  /**
+   * Describes the records that the last writes failed to restore, or returns null if there are
+   * none.
+   */
   public @Nullable String missing() {
     List<String> missing =
         shown.stream()
@@ -193,7 +210,7 @@ public final class Feeds implements HostRecords {
     return missing.isEmpty() ? null : String.join("; ", missing);
   }
 
-  /** What is still to be written on this host, by feed, in words; null if nothing is. */
+  /** Describes the running or failed writes on this host, or returns null if there are none. */
   public @Nullable String unfinished() {
     List<String> all =
         shown.stream()
@@ -205,7 +222,7 @@ public final class Feeds implements HostRecords {
     return all.isEmpty() ? null : more > 0 ? named + "; and " + more + " more" : named;
   }
 
-  /** Opens what became live, and closes what is no longer. */
+  /** Opens the endpoints of newly started feeds and closes those of stopped feeds. */
   public void reconcile() {
     if (closed) {
       return;
@@ -233,7 +250,7 @@ public final class Feeds implements HostRecords {
     byFeed = Map.copyOf(feeds);
   }
 
-  /** Tries again what could not be opened. */
+  /** Retries the endpoints that failed to open. */
   public void retryRefused() {
     live.values().removeIf(local -> !local.isOpen());
     reconcile();
@@ -275,13 +292,19 @@ public final class Feeds implements HostRecords {
         counters.computeIfAbsent(feed, unused -> new FeedCounters()));
   }
 
-  /** Whether a promotion writes a scope, as its own feed's or as another's. From any thread. */
+  /**
+   * Returns whether a promotion writes the records of a farm, table or map, either directly or
+   * converted to another kind. Thread-safe.
+   */
   boolean isWritten(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && written.contains(scope.kind()) || isTakenIn(scope);
   }
 
-  /** Whether a promotion writes a scope as records of another kind. From any thread. */
+  /**
+   * Returns whether a promotion writes the records of a table or map after converting them to
+   * another record kind. Thread-safe.
+   */
   private boolean isTakenIn(Scope scope) {
     return shown.stream()
         .filter(local -> written.contains(local.feed().kind()))
@@ -289,8 +312,8 @@ public final class Feeds implements HostRecords {
   }
 
   /**
-   * Closing waits for the process behind the feed, so it runs on the writer's thread; until it is
-   * done the feed is not opened again, for two connections to a Pound disturb each other.
+   * Closes a feed on its writer thread, because closing can block. The feed is not reopened until
+   * then, because two connections to one Pound interfere with each other.
    */
   private void close(LocalFeed local) {
     live.remove(local.feed());
@@ -311,9 +334,9 @@ public final class Feeds implements HostRecords {
   }
 
   /**
-   * Closes all for good.
+   * Closes all feeds permanently.
    *
-   * @return done when each is closed, those that were stopped just before included
+   * @return a future that completes when all are closed, including those that were already closing
    */
   public CompletableFuture<Void> closeAll() {
     closed = true;
@@ -322,7 +345,7 @@ public final class Feeds implements HostRecords {
     return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
   }
 
-  /** What is wrong with the feeds as a whole. */
+  /** Returns a warning if more feeds are started than {@link #MAX_FEEDS} allows, or null. */
   public @Nullable Warning warning() {
     int over = tooMany;
     return over == 0

@@ -16,15 +16,15 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A feed whose sink is kept current while another node leads: what has changed since it was last
- * written, and when it may be again. What changes is noted by the thread that applies entries; what
- * is not for anybody belongs to the node's.
+ * The standby sync state of one farm or record kind: what has changed since the last write, and
+ * when the next write is due. The apply thread records changes, any thread may read the status, and
+ * the node thread does the rest.
  */
 final class FollowedFeed {
-  /** More scopes than these are not told apart. */
+  /** If more tables or maps than this have changed, the next write covers all of them. */
   private static final int MOST_SCOPES = 256;
 
-  /** So often everything is looked at, whatever changed: for what others did to the tables. */
+  /** How often all kernel tables are compared, to detect changes made by other programs. */
   private static final Duration WHOLE_EVERY = Duration.ofMinutes(1);
 
   private final LocalFeed local;
@@ -33,15 +33,22 @@ final class FollowedFeed {
   private final Set<Scope> changed = new TreeSet<>();
   private boolean all = true;
 
-  /** One more than there were: a sink that was not looked at yet is not current. */
+  /**
+   * The number of log entries that changed these records. Starts at 1, so that the sink counts as
+   * outdated until the first write.
+   */
   private long entries = 1;
 
   private long written;
 
-  /** Since when it has had to be written from the beginning; null once it was. */
+  /**
+   * The time since which a complete refill of the sink has been pending; null once it has finished.
+   */
   private @Nullable Long fillingSince = System.nanoTime();
 
-  /** Whether a growing backlog may end the current pause early. */
+  /**
+   * Whether a growing backlog may start the next write before the configured interval has passed.
+   */
   private boolean mayHurry;
 
   private long takenAt;
@@ -53,15 +60,15 @@ final class FollowedFeed {
   private volatile @Nullable String paused;
   private volatile @Nullable Task<?> write;
 
-  /** The traffic that its source had seen, and when that last rose. */
+  /** The last observed count of client events, and the time at which that count last changed. */
   private long traffic;
 
   private @Nullable Long trafficNanos;
 
   /**
-   * A feed of which everything is still to be written.
+   * Creates the state for a sink that needs a full sync.
    *
-   * @param retry pauses after writes that failed
+   * @param retry the backoff after failed writes
    */
   FollowedFeed(LocalFeed local, Backoff retry) {
     this.local = local;
@@ -76,19 +83,25 @@ final class FollowedFeed {
     return local;
   }
 
-  // ---- what changes ----
-
-  /** An entry changed these scopes of the feed; all of them if empty. */
+  /**
+   * Records that a log entry changed the given farms, tables or maps. An empty set means all of
+   * them.
+   */
   synchronized void changed(Set<Scope> scopes) {
     entries++;
     all |= scopes.isEmpty();
     again(scopes);
   }
 
-  /** These have nothing any more, though no entry changed them. */
+  /**
+   * Records that the given farms, tables or maps lost their local contents and must be rewritten.
+   */
   synchronized void emptied(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
-      entries += entries == written ? 1 : 0; // it is not current
+      entries +=
+          entries == written
+              ? 1
+              : 0; // The emptied sink now has a non-zero lag and needs a complete refill.
       fillingSince = fillingSince == null ? Long.valueOf(nowNanos) : fillingSince;
       again(scopes);
     }
@@ -102,22 +115,21 @@ final class FollowedFeed {
     }
   }
 
-  /** How many entries of the log changed the feed and are not in its sink. */
+  /** Returns the number of log entries whose changes have not been written to the sink. */
   synchronized long lag() {
     return entries - written;
   }
 
-  // ---- the node's thread ----
-
-  /** Whether something is to be written, and may be by now. */
+  /** Returns whether changes are pending and the next write may start now. */
   synchronized boolean isDue(long nowNanos) {
-    // A Pound is looked at when something changed there alone: each look costs it a dump.
+    // Skip the periodic full comparison for Pound, because each one needs an expensive session
+    // dump.
     all |= nowNanos - wholeNanos >= WHOLE_EVERY.toNanos() && !feed().kind().isProxy();
     boolean due = nowNanos - dueNanos >= 0 || (mayHurry && local.backlog().isGrowingLarge());
     return write == null && due && (all || !changed.isEmpty());
   }
 
-  /** Writes what has changed, which is from here on not to be written any more. */
+  /** Starts a write of the pending changes and resets the set of pending changes. */
   Task<List<ScopeReport>> write(TableView table, WriteOrder.Fence fence, boolean serving) {
     Set<Scope> scopes;
     synchronized (this) {
@@ -136,7 +148,7 @@ final class FollowedFeed {
     return now;
   }
 
-  /** Ends the write that is under way, if any. From any thread. */
+  /** Cancels the running write, if any. Thread-safe. */
   void stop() {
     Task<?> now = write;
     if (now != null) {
@@ -145,17 +157,17 @@ final class FollowedFeed {
   }
 
   /**
-   * The write has ended.
+   * Records the end of a write and schedules the next one.
    *
-   * @param reports null if it did not come to its end: everything is to be written then
-   * @param pause before the next one
+   * @param reports null if the write failed or was cancelled, which forces a full sync
+   * @param pause the delay before the next write after a success
    */
   synchronized void ended(@Nullable List<ScopeReport> reports, Duration pause) {
     write = null;
     if (reports == null) {
       all = true;
     } else {
-      // Of what the sink should have and refused nobody may think that it is there.
+      // Keep reporting a lag while the sink is missing records that it refused.
       written = local.health().missing() == null ? takenAt : written;
       fillingSince = null;
       writes++;
@@ -166,10 +178,10 @@ final class FollowedFeed {
     dueNanos = System.nanoTime() + (reports == null ? retry.next() : pause).toNanos();
   }
 
-  /** Takes how many changes clients made so far; says whether any came lately. */
+  /** Updates the count of client events and returns whether it changed within the given window. */
   boolean busy(long seen, long nowNanos, Duration lately) {
     if (trafficNanos == null || seen != traffic) {
-      // What came before this node followed is no reason to wait.
+      // Ignore client events from before this member became a follower.
       boolean first = trafficNanos == null;
       trafficNanos = first ? nowNanos - lately.toNanos() : nowNanos;
       traffic = seen;
@@ -177,19 +189,19 @@ final class FollowedFeed {
     return nowNanos - trafficNanos < lately.toNanos();
   }
 
-  /** Whether it has been written from the beginning for longer than that, and is not through. */
+  /**
+   * Returns whether a complete refill of the sink has been pending for longer than the given time.
+   */
   synchronized boolean isFilling(long nowNanos, Duration longer) {
     return fillingSince != null && nowNanos - fillingSince > longer.toNanos();
   }
 
-  /** Why it is left alone; null if it is not. */
+  /** Sets the reason why standby sync is paused, or null if it is running. */
   void paused(@Nullable String why) {
     paused = why;
   }
 
-  // ---- anybody ----
-
-  /** As it is shown. */
+  /** Returns the standby sync status for display. Thread-safe. */
   synchronized FollowedSinks.Sink status() {
     return new FollowedSinks.Sink(local.feed(), lag(), writes, records, paused);
   }

@@ -11,10 +11,10 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notices lasting traffic through the Pound of a node that does not lead, and says whether its
- * sessions reach the leader. A dump, a write and the sweep by which Pound expires sessions each 60
- * s tell of sessions as well, so only changes in {@value #WINDOWS} windows in a row count, none of
- * them near a write. On the node's thread, but for {@link #warning}.
+ * Detects sustained client traffic on a follower's Pound, and reports whether its sessions reach
+ * the leader. Dumps, writes and Pound's expiry sweep every 60 s also cause session events, so only
+ * events in {@value #WINDOWS} consecutive windows without a write count. Confined to the node
+ * thread, except for {@link #warning}.
  */
 public final class FollowerTraffic {
   private static final Duration WINDOW = Duration.ofSeconds(10);
@@ -40,7 +40,7 @@ public final class FollowerTraffic {
     return warning;
   }
 
-  /** To be called at least once a window. */
+  /** Samples the event counters and updates the warning. Call at least once per sampling window. */
   public void tick(boolean leads, List<LocalFeed> feeds) {
     if (leads) {
       seen.clear();

@@ -35,26 +35,33 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps sinks current while another node leads, where that is configured, so that a promotion finds
- * little to write. Each write is one as any other, of the difference, read back; it begins when
- * something changed, not more often than the feed's pause and the processor's bound allow, and is
- * ended at once when this node is elected, whose promotion waits for nothing.
+ * Runs standby sync: writes replicated changes to a follower's Pound and kernel, so that a
+ * promotion has little left to write. Each write is incremental and verified. Writes are limited by
+ * the configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
- * <p>A proxy may drop its clients' events while it is written. One whose source supports standby
- * mode recovers them, so it gets {@linkplain WriteOrder#ofServing serving} orders while it has
- * traffic. Any other proxy is not written then. On the node's thread, but for {@link #fence} and
- * what hears of entries, from the first one on.
+ * <p>A proxy may drop client events during a write. A source that supports standby mode recovers
+ * them, so its proxy gets {@linkplain WriteOrder#ofServing serving} orders while it has traffic.
+ * Other proxies are not written while they have traffic.
+ *
+ * <p>Confined to the node thread, except for {@link #fence}, the status queries and the {@link
+ * TableListener} methods, which must receive every log entry.
  */
 public final class FollowerWrites implements TableListener {
-  /** A proxy counts as serving for this long after its last client, or after this node led. */
+  /**
+   * A proxy counts as serving clients for this long after its last client event, or after this
+   * member stepped down.
+   */
   private static final Duration QUIET = Duration.ofSeconds(5);
 
-  /** A sink that is written from the beginning for longer is worth a warning. */
+  /** A warning is raised if the initial standby sync takes longer than this. */
   private static final Duration FILLING = Duration.ofSeconds(10);
 
   private static final Duration RETRY = Duration.ofSeconds(2);
 
-  /** Short, because the member is not ready until a write succeeds. */
+  /**
+   * The maximum retry delay is short, because the member is not ready for a failover until a write
+   * succeeds.
+   */
   private static final Duration RETRY_MOST = Duration.ofSeconds(5);
 
   private volatile NodeConfig.Materialise config;
@@ -70,9 +77,9 @@ public final class FollowerWrites implements TableListener {
   private @Nullable Long ledUntil;
 
   /**
-   * @param table as sinks are to see it
-   * @param caughtUp whether this node has applied, once since its start, what was committed
-   * @param vip knows where traffic goes, if that can be known
+   * @param table the replicated state with timestamps in this host's clock
+   * @param caughtUp whether this member has applied the committed log once since its start
+   * @param vip supplies the VIP's location, if known
    */
   public FollowerWrites(
       NodeConfig config,
@@ -92,8 +99,8 @@ public final class FollowerWrites implements TableListener {
   }
 
   /**
-   * The log says what this node is from now on: a follower's write ends, wherever it is, for that
-   * of a promotion waits behind it. From any thread.
+   * Cancels all standby sync writes if this member is no longer a follower, because a promotion's
+   * writes would queue behind them. Thread-safe.
    */
   public void fence(Role role) {
     if (role != Role.FOLLOWER) {
@@ -102,9 +109,7 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  // ---- the node's thread ----
-
-  /** Others are to be kept current from now on, or in other steps. */
+  /** Applies reloaded standby sync settings. */
   public void exchange(NodeConfig.Materialise next) {
     if (next.cpuPercent() != config.cpuPercent()) {
       budget = new CpuBudget(next.cpuPercent());
@@ -116,7 +121,7 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  /** Begins the writes that are due; to be called some times a second. */
+  /** Starts the writes that are due. Call several times a second. */
   public void tick(LogStatus status, NodeState state) {
     if (config.isNone()) {
       return;
@@ -146,7 +151,13 @@ public final class FollowerWrites implements TableListener {
       String why = local.standby().isSupported() ? null : serving;
       feed.paused(why);
       if (why != null) {
-        local.health().forget(SinkState.FAILED); // not tried for now; not-kept-current says why
+        local
+            .health()
+            .forget(
+                SinkState
+                    .FAILED); // While writes are paused, the warning not-kept-current replaces the
+                              // failure state. Emptied
+        // sinks are still tracked.
       }
       feed.emptied(local.sink().pollEmptiedScopes(), now);
       if (why == null && feed.isDue(now) && budget.isFree(now)) {
@@ -155,7 +166,7 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  /** Of what is new everything is to be written. */
+  /** Updates the set of synchronised feeds. A newly added feed starts with a full sync. */
   private void reconcile() {
     List<LocalFeed> open =
         feeds.all().stream().filter(local -> local.isOpen() && config.keeps(local.feed())).toList();
@@ -166,7 +177,10 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  /** Why clients may be using a feed's proxy; null if they are not, or it is no proxy. */
+  /**
+   * Returns why clients may be using the feed's proxy, or null if the proxy is idle or the feed is
+   * a kernel table.
+   */
   private @Nullable String whyServing(FollowedFeed feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
@@ -179,7 +193,7 @@ public final class FollowerWrites implements TableListener {
     if (busy) {
       return "Pound is receiving client traffic";
     }
-    // Where the address is known to be elsewhere its clients are, too.
+    // A recent leader may still have clients, unless the VIP is known to be on another host.
     boolean led = ledUntil != null && nowNanos - ledUntil < QUIET.toNanos();
     return led && where.here()
         ? "this member was the leader a moment ago and may still receive client traffic"
@@ -189,7 +203,10 @@ public final class FollowerWrites implements TableListener {
   private void write(FollowedFeed feed, boolean serving) {
     Task<List<ScopeReport>> write = feed.write(table, new Fence(feed, serving), serving);
     if (!following) {
-      write.stop(); // the fence fell before it could be seen there
+      write
+          .stop(); // Another thread changed the role before the write was registered, so the write
+                   // had to be
+      // cancelled above.
     }
     var unused =
         write
@@ -203,7 +220,10 @@ public final class FollowerWrites implements TableListener {
                         }));
   }
 
-  /** Holds while this node follows, and no client uses a proxy that was thought to be idle. */
+  /**
+   * Aborts a standby sync write when this member stops following, or when clients use a proxy that
+   * was assumed idle.
+   */
   private final class Fence implements WriteOrder.Fence {
     private final FollowedFeed feed;
     private final long before;
@@ -233,8 +253,6 @@ public final class FollowerWrites implements TableListener {
     }
   }
 
-  // ---- the thread that applies entries ----
-
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
     if (outcome != Outcome.APPLIED) {
@@ -245,7 +263,7 @@ public final class FollowerWrites implements TableListener {
             ? batch.mutations()
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
-      // Whoever leads: what this node writes when it is elected begins with what is noted here.
+      // Track changes in every role, because the write after an election relies on them.
       feeds.all().forEach(local -> local.sink().recordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !followed.isEmpty()) {
@@ -282,7 +300,10 @@ public final class FollowerWrites implements TableListener {
     followed.values().forEach(each -> each.changed(Set.of()));
   }
 
-  /** Mutations of a batch are mostly of one scope; to make one for each would cost the most. */
+  /**
+   * Returns the farms, tables and maps that the mutations change. Avoids allocating a {@link Scope}
+   * per mutation, because most batches affect only one.
+   */
   private static Set<Scope> touched(List<Mutation> mutations) {
     Set<Scope> touched = new HashSet<>();
     String name = "";
@@ -305,9 +326,7 @@ public final class FollowerWrites implements TableListener {
     return touched;
   }
 
-  // ---- anybody ----
-
-  /** How it stands. */
+  /** Returns the standby sync status, including its CPU usage. Thread-safe. */
   public FollowedSinks status() {
     return new FollowedSinks(
         budget.share(System.nanoTime()),
@@ -322,7 +341,7 @@ public final class FollowerWrites implements TableListener {
         : Optional.ofNullable(paused);
   }
 
-  /** What is left alone or not through yet, and why. */
+  /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
   public @Nullable Warning warning() {
     long now = System.nanoTime();
     String paused =

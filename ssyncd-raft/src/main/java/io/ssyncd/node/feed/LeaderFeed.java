@@ -22,14 +22,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A feed during one term of this node: its sink is written, until that succeeds; then its source
- * may speak. Gone with the term, so that nothing of an old one can touch a new one. On the node's
+ * The state of one farm or record kind during one leader term. The leader first writes the
+ * replicated records to the sink, with retries, and then ingests changes from the source. Each term
+ * gets a new instance, so that callbacks from an old term have no effect. Confined to the node
  * thread.
  */
 public final class LeaderFeed {
   private static final Logger log = LoggerFactory.getLogger(LeaderFeed.class);
 
-  /** A write that was read back otherwise is repeated so often before that is accepted. */
+  /**
+   * How often a write is retried if the records differ when read back, before the result is
+   * accepted.
+   */
   private static final int MISMATCH_RETRIES = 1;
 
   private final LocalFeed local;
@@ -52,27 +56,26 @@ public final class LeaderFeed {
   private boolean telling;
   private @Nullable Task<?> write;
 
-  /** How far it has come. */
+  /** The progress of one farm or record kind from the initial write to ingest. */
   enum Phase {
-    /** Its turn has not come. */
+    /** The write waits for the record kinds that come earlier in the configured order. */
     WAITING,
-    /** Its sink is being written. */
+    /** The replicated records are being written to Pound or the kernel. */
     WRITING,
     /** The write failed and will be tried again. */
     RETRYING,
-    /** Written. */
+    /** The replicated records have been written, but local changes are not being ingested. */
     WRITTEN,
-    /** Its source speaks. */
+    /** Local changes are being read and committed to the Raft log. */
     INGESTING,
-    /** The term is over, or the feed was stopped. */
+    /** The leader's term has ended, or replication of this farm or record kind was stopped. */
     STOPPED
   }
 
   /**
-   * @param table as it is replicated
-   * @param rebase of this term, of all its feeds
-   * @param changed called on the node's thread after each change of phase that somebody may wait
-   *     for
+   * @param table the replicated state with unconverted timestamps
+   * @param rebase the timestamp conversion that all feeds of this term share
+   * @param changed called on the node thread after a phase change that can advance the promotion
    */
   public LeaderFeed(
       LocalFeed local,
@@ -130,7 +133,10 @@ public final class LeaderFeed {
     return phase;
   }
 
-  /** Whether its first write has ended, one way or the other, or has taken longer than that. */
+  /**
+   * Returns whether the first write has succeeded, failed, or run for longer than the given
+   * timeout.
+   */
   boolean tried(Duration patience) {
     return tried
         || phase == Phase.WRITTEN
@@ -138,17 +144,17 @@ public final class LeaderFeed {
         || phase != Phase.WAITING && System.nanoTime() - writingSince > patience.toNanos();
   }
 
-  /** Whether its sink was written in this term. */
+  /** Returns whether the replicated records were written to the sink in this term. */
   boolean written() {
     return phase == Phase.WRITTEN || phase == Phase.INGESTING;
   }
 
-  /** A promotion that does not write this kind takes its sink for written. */
+  /** Marks the sink as written. Used for record kinds that {@code promotion.write} excludes. */
   void skipWrite() {
     phase = Phase.WRITTEN;
   }
 
-  /** Writes the sink; its turn has come. */
+  /** Starts writing the replicated records to the sink. */
   void write() {
     if (phase == Phase.WAITING) {
       writingSince = System.nanoTime();
@@ -186,7 +192,7 @@ public final class LeaderFeed {
     loop.schedule(retry.next(), this::writeAgain);
   }
 
-  /** Without a majority nothing can be written in the name of the term: it is not even tried. */
+  /** Retries the write, or postpones it again while the leader's lease is expired. */
   private void writeAgain() {
     if (phase != Phase.RETRYING) {
       return;
@@ -198,7 +204,7 @@ public final class LeaderFeed {
     }
   }
 
-  /** Lets the source speak, if its sink was written and it does not yet. */
+  /** Starts ingesting local changes if the sink has been written and ingest is not running yet. */
   void start() {
     if (phase != Phase.WRITTEN || telling || !timesAreOurs()) {
       return;
@@ -210,7 +216,10 @@ public final class LeaderFeed {
     }
   }
 
-  /** Whether the source may speak of times beside those in the table; sees to it that it may. */
+  /**
+   * Returns whether the replicated timestamps use this host's clock. If not, starts converting
+   * them.
+   */
   private boolean timesAreOurs() {
     if (feed().kind().isProxy() || rebase.needless()) {
       return true;
@@ -227,7 +236,7 @@ public final class LeaderFeed {
     return false;
   }
 
-  /** Silences the source for a while; what it has said goes on its way. */
+  /** Pauses ingest. Changes that are already queued are still proposed. */
   void pause() {
     if (phase == Phase.INGESTING) {
       local.source().stop();
@@ -235,16 +244,19 @@ public final class LeaderFeed {
     }
   }
 
-  /** Changes were dropped, and there is room again. */
+  /**
+   * Requests a full comparison from the source. Called when changes were dropped and capacity is
+   * available again.
+   */
   void resync() {
     if (phase == Phase.INGESTING) {
       local.source().resync();
     }
   }
 
-  /** Another process stands behind the source, and knows nothing. */
+  /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
   private void replaced() {
-    // Also when the source was paused meanwhile: it would begin with the empty process otherwise.
+    // Also rewrite while ingest is paused, or ingest would later resume from an empty proxy.
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }
@@ -265,9 +277,9 @@ public final class LeaderFeed {
   }
 
   /**
-   * Silences the source and calls off the write; nothing starts again.
+   * Stops ingest permanently and cancels the running write.
    *
-   * @return done when the sink is no longer written
+   * @return a future that completes when the write has ended
    */
   CompletableFuture<Void> stop() {
     if (phase == Phase.INGESTING) {

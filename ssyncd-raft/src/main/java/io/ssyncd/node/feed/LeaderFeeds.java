@@ -19,9 +19,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * All feeds during one term: their sinks are written kind after kind, in the configured order; a
- * sink that fails or is slow holds the kinds after its own for the deadline at most, and nobody of
- * its own kind. On the node's thread.
+ * Coordinates all farms and record kinds during one leader term. Sinks are written one record kind
+ * at a time in the configured order, and in parallel within a kind. A slow sink delays later kinds
+ * until the promotion deadline at most. Confined to the node thread.
  */
 public final class LeaderFeeds {
   private final List<Kind> order;
@@ -34,11 +34,9 @@ public final class LeaderFeeds {
   private int turn;
 
   /**
-   * Of these feeds.
-   *
-   * @param order the kinds that are written, in this order; others are taken for written
-   * @param patience how long a kind waits for those before
-   * @param appoint makes a feed's part in the term
+   * @param order the record kinds to write, in order; other kinds count as already written
+   * @param patience how long a record kind waits for the preceding one
+   * @param appoint creates the per-term state of a feed
    */
   public LeaderFeeds(
       List<Kind> order,
@@ -57,7 +55,10 @@ public final class LeaderFeeds {
     feeds.forEach(this::add);
   }
 
-  /** A feed became live. */
+  /**
+   * Adds a farm or record kind whose replication has started. Ignores a feed whose endpoint failed
+   * to open.
+   */
   public void add(LocalFeed local) {
     if (local.isOpen()) {
       LeaderFeed feed = appoint.apply(local);
@@ -68,7 +69,7 @@ public final class LeaderFeeds {
     }
   }
 
-  /** A feed is live no longer. */
+  /** Stops and removes a farm or record kind that is no longer replicated. */
   public void remove(Feed feed) {
     LeaderFeed gone = feeds.remove(feed);
     if (gone != null) {
@@ -76,7 +77,7 @@ public final class LeaderFeeds {
     }
   }
 
-  /** Begins the writes whose turn has come. */
+  /** Starts the writes for each record kind whose preceding kinds have been attempted. */
   public void writeWhatIsDue() {
     while (turn < order.size() && triedAll(order.get(turn))) {
       turn++;
@@ -94,7 +95,7 @@ public final class LeaderFeeds {
         .allMatch(feed -> feed.tried(patience));
   }
 
-  /** Whether every sink was written in this term. */
+  /** Returns whether every sink has been written in this term. */
   public boolean allWritten() {
     return feeds.values().stream().allMatch(LeaderFeed::written);
   }
@@ -104,12 +105,12 @@ public final class LeaderFeeds {
     return feeds.values().stream().mapToLong(LeaderFeed::countNotRestored).sum();
   }
 
-  /** Whether any source speaks. */
+  /** Returns whether local changes are being ingested from at least one source. */
   public boolean anyIngesting() {
     return feeds.values().stream().anyMatch(feed -> feed.phase() == LeaderFeed.Phase.INGESTING);
   }
 
-  /** Lets the sources of written sinks speak, or silences all. */
+  /** Starts ingest for every feed whose sink has been written, or pauses ingest for all feeds. */
   public void ingest(boolean wanted) {
     for (LeaderFeed feed : feeds.values()) {
       if (wanted) {
@@ -120,7 +121,7 @@ public final class LeaderFeeds {
     }
   }
 
-  /** The intake of this feed has room again. */
+  /** Requests a full resync from the source whose ingest queue has drained after an overflow. */
   public void resync(FeedIntake intake) {
     for (LeaderFeed feed : feeds.values()) {
       if (feed.intake().equals(intake)) {
@@ -129,7 +130,10 @@ public final class LeaderFeeds {
     }
   }
 
-  /** Asks again for what the table's limits refused, of kinds that have room by now. */
+  /**
+   * Requests a full resync from sources whose records were rejected by a record limit, once usage
+   * has fallen below that limit.
+   */
   public void resyncRefused(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
       if (limits.relieved(feed.feed().kind()) && feed.intake().takeRefused()) {
@@ -138,7 +142,7 @@ public final class LeaderFeeds {
     }
   }
 
-  /** A way into the log for what does not come from a source of this host; ends with the term. */
+  /** Starts an import of external records. The import ends with this leader's term. */
   public RecordImport open(String name, TableView table) {
     return new ImportIntake(name, table, ingest);
   }
@@ -172,7 +176,9 @@ public final class LeaderFeeds {
             loop);
   }
 
-  /** Done when all that the sources have said is committed. */
+  /**
+   * Returns a future that completes when all changes that the sources have reported are committed.
+   */
   public CompletableFuture<Void> committed() {
     return CompletableFuture.allOf(
         feeds.values().stream()
@@ -181,9 +187,9 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Silences the sources and calls off the writes.
+   * Stops all ingest and cancels the running writes.
    *
-   * @return done when no sink is written any more
+   * @return a future that completes when all writes have ended
    */
   public CompletableFuture<Void> end() {
     ingest.end();

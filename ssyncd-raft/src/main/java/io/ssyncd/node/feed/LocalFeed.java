@@ -33,10 +33,12 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe unless a method states otherwise. No method blocks.
  */
 public final class LocalFeed {
-  /** So often its endpoint looks what it would refuse. */
+  /**
+   * How often the endpoint checks whether Pound or the kernel would reject any replicated records.
+   */
   private static final Duration COMPARE = Duration.ofSeconds(10);
 
-  /** How long changes that were lost are remembered in the warnings; the log says which. */
+  /** How long the warning about changes that were too large to replicate stays active. */
   private static final Duration UNFIT_SHOWN = Duration.ofHours(1);
 
   private final Feed feed;
@@ -53,12 +55,10 @@ public final class LocalFeed {
   private long comparedNanos = System.nanoTime() - COMPARE.toNanos();
 
   /**
-   * An open one, or one that could not be opened.
-   *
-   * @param endpoint null if it could not be opened
-   * @param refusal why not
-   * @param timer ends writes that take too long
-   * @param writeMost a write that has taken, or waited, for so long is interrupted
+   * @param endpoint the source and sink; null if they could not be opened
+   * @param refusal the error if the endpoint could not be opened
+   * @param timer runs the write timeouts
+   * @param writeMost the timeout of a write, including its time in the queue
    */
   LocalFeed(
       Feed feed,
@@ -82,7 +82,7 @@ public final class LocalFeed {
     return feed;
   }
 
-  /** Whether this host can have that feed. */
+  /** Returns whether the endpoint was opened successfully on this host. */
   public boolean isOpen() {
     return endpoint.isOpen();
   }
@@ -107,7 +107,7 @@ public final class LocalFeed {
     return health;
   }
 
-  /** Only the node's thread may use the result. */
+  /** Returns the readiness evaluator. Only the node thread may run evaluations. */
   public FeedReadiness readiness() {
     return readiness;
   }
@@ -121,29 +121,31 @@ public final class LocalFeed {
   }
 
   /**
-   * The answer; {@code otherwise} if it was not opened, or fails with an unexpected error, which is
-   * said.
+   * Runs a non-blocking query on the endpoint. Returns {@code otherwise} if the endpoint is not
+   * open or throws an exception, which is logged.
    */
   public <T> T ask(Function<Endpoint, T> question, T otherwise) {
     return endpoint.query(question, otherwise);
   }
 
-  /** The same of what has no answer. */
+  /** Runs a non-blocking action on the endpoint if it is open, and logs any exception. */
   public void tell(Consumer<Endpoint> what) {
     endpoint.invoke(what);
   }
 
-  /** Why its process would get nothing of what is replicated; null if it would. */
+  /** Returns a warning if Pound or the kernel would reject the replicated records, or null. */
   @Nullable Warning unprepared() {
     return ask(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
 
-  /** See {@link Endpoint#optionalParts}. */
   public Map<String, Boolean> optionalParts() {
     return ask(Endpoint::optionalParts, Map.of());
   }
 
-  /** Looks now and then: what its endpoint would refuse, and whether what is said is still true. */
+  /**
+   * Clears obsolete write warnings, and periodically checks whether the endpoint would reject any
+   * replicated records.
+   */
   public void review(TableView table, long nowNanos) {
     sink.clearResolvedProblems(table, nowNanos);
     if (nowNanos - comparedNanos >= COMPARE.toNanos()) {
@@ -152,7 +154,7 @@ public final class LocalFeed {
     }
   }
 
-  /** What the operator should know of it. */
+  /** Returns the current warnings of this feed's source and sink. */
   public List<Warning> warnings() {
     if (!endpoint.isOpen()) {
       return List.of(

@@ -3,12 +3,16 @@ package io.ssyncd.node.feed;
 import java.time.Duration;
 
 /**
- * Limits how often merged sessions are written into a busy proxy while the VIP's location is
- * unknown. Health checks against a standby then look like clients, so merges never end. Each write
- * into Pound needs a dump, and repeated dumps under load have crashed it. Not thread-safe.
+ * Limits how often sessions forwarded by standbys are written to the leader's busy proxy while the
+ * VIP's location is unknown. Health checks against a standby then look like clients, so the
+ * forwarding never ends. Each write to Pound needs a session dump, and repeated dumps under load
+ * have crashed Pound. Not thread-safe.
  */
 final class MergeThrottle {
-  /** Writes are allowed for this long, which covers the merges of a handover. */
+  /**
+   * The length of the window in which writes are allowed. It is long enough for the sessions
+   * forwarded during a handover.
+   */
   static final Duration WINDOW = Duration.ofSeconds(10);
 
   /** The shortest time from the start of one window to the start of the next. */

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes merged records into one sink of the leader, whether or not its source is ingesting. One
- * write runs at a time, followed by a pause of the same length. Lives for one term, on the node's
- * thread.
+ * Writes records that standbys forwarded to one of the leader's sinks, whether or not its source is
+ * ingesting. One write runs at a time, followed by a pause of the same length. Lives for one term,
+ * on the node thread.
  */
 final class MergedWrites {
   private static final Logger log = LoggerFactory.getLogger(MergedWrites.class);
@@ -49,8 +49,8 @@ final class MergedWrites {
   private boolean pollScheduled;
 
   /**
-   * @param table as the sink is to see it
-   * @param filled whether the write of the whole table has ended
+   * @param table the replicated state with timestamps in this host's clock
+   * @param filled whether the promotion's full write to the sink has finished
    */
   MergedWrites(
       LocalFeed local,
@@ -69,7 +69,10 @@ final class MergedWrites {
     local.standby().countUnwrittenMerges(this::backlog);
   }
 
-  /** Throttled records do not count, or health checks would keep a serving leader catching up. */
+  /**
+   * Returns the number of records left to write, or 0 while throttled. Otherwise sessions from
+   * health checks would keep a serving leader in the catching-up state.
+   */
   private long backlog() {
     return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + writing;
   }
@@ -79,7 +82,7 @@ final class MergedWrites {
     return pending.size() >= FeedIntake.MAX_KEYS;
   }
 
-  /** Queues those of the records that belong into this sink. */
+  /** Queues the records that belong in this sink, and starts a write if possible. */
   void add(List<SessionRecord> merged) {
     for (SessionRecord record : merged) {
       if (local.sink().accepts(record.key().scope())) {
@@ -112,7 +115,10 @@ final class MergedWrites {
             .whenComplete((took, error) -> loop.execute(() -> ended(keys, took, error)));
   }
 
-  /** Throttled records are committed already, and stay pending. A full queue is always written. */
+  /**
+   * Returns whether writes to a busy proxy must wait. Delayed records are already committed and
+   * stay queued. A full queue is never throttled.
+   */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()
         && !local.standby().isVipKnown()
@@ -125,7 +131,7 @@ final class MergedWrites {
     flush();
   }
 
-  /** Returns how long the write took. */
+  /** Writes the records with the given keys and returns how long the write took. */
   private Duration write(SessionSink sink, Set<SessionKey> keys)
       throws IOException, InterruptedException {
     long began = System.nanoTime();
@@ -142,7 +148,10 @@ final class MergedWrites {
     return WriteOrder.ofServing(table, scopes, leaderTerm);
   }
 
-  /** Read just before the write, so that a record that was deleted meanwhile is left out. */
+  /**
+   * Looks up the records just before the write, so that a record that was deleted meanwhile is left
+   * out.
+   */
   private List<SessionRecord> records(Set<SessionKey> keys) {
     return keys.stream().map(table::get).filter(Objects::nonNull).toList();
   }

@@ -5,11 +5,11 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How soon a process that took another's place is written: the first one at once, for its clients
- * wait; one of many that follow each other later and later.
+ * Decides how soon sessions are restored to a restarted proxy. The first restart is handled
+ * immediately, because clients are waiting. Repeated restarts get an exponential backoff.
  */
 final class Replacements {
-  /** After a calm of so long the process behind a feed no longer counts as flapping. */
+  /** The backoff is reset after the proxy has run this long without a restart. */
   private static final Duration CALM = Duration.ofMinutes(1);
 
   private static final Duration MOST = Duration.ofSeconds(10);
@@ -18,13 +18,13 @@ final class Replacements {
   private @Nullable Long lastNanos;
 
   /**
-   * @param first the pause before the second one; doubles
+   * @param first the delay after the second restart, which doubles with each further restart
    */
   Replacements(Duration first) {
     this.flapping = new Backoff(first, MOST);
   }
 
-  /** The pause before the one is written that came just now. */
+  /** Records a proxy restart and returns the delay before its sessions are restored. */
   Duration pause(long nowNanos) {
     boolean calm = lastNanos == null || nowNanos - lastNanos > CALM.toNanos();
     lastNanos = nowNanos;

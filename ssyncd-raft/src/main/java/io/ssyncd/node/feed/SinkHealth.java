@@ -21,9 +21,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** How a feed's sink stands, by what was written there. Thread-safe. */
+/**
+ * Tracks the state of a sink (a Pound proxy or kernel tables) from the results of the writes to it.
+ * Thread-safe.
+ */
 public final class SinkHealth {
-  /** So often all records are looked at for what the last write lacked. */
+  /**
+   * How often the replicated records are scanned to see whether an incomplete write still matters.
+   */
   private static final Duration REVIEW = Duration.ofSeconds(10);
 
   private static final Logger log = LoggerFactory.getLogger(SinkHealth.class);
@@ -31,24 +36,24 @@ public final class SinkHealth {
   private final Feed feed;
   private SinkState state = SinkState.IDLE;
 
-  /** When it came to stand so. */
+  /** The time of the last state change. */
   private Instant since = Instant.now();
 
-  /** When the last write came to its end, and its reports. */
+  /** The time at which the last write completed; null if none has. */
   private @Nullable Instant lastWrite;
 
   private List<ScopeReport> reports = List.of();
 
-  /** Why the last one did not come to its end; null if one did since. */
+  /** The error of the last failed or aborted write; null if a write has completed since. */
   private @Nullable String why;
 
-  /** The reasons of the last logged refusal; empty once it has cleared. */
+  /** The refusal reasons that were last logged; empty after a write without refusals. */
   private Set<String> loggedReasons = Set.of();
 
   private long writes;
   private long failures;
 
-  /** The write of a promotion that is to say how the sink stands: others do not, meanwhile. */
+  /** The running promotion write, or null. While it runs, other writes do not change the state. */
   private @Nullable Object promotion;
 
   private long reviewedNanos = System.nanoTime() - REVIEW.toNanos();
@@ -79,17 +84,17 @@ public final class SinkHealth {
     become(SinkState.WRITING);
   }
 
-  /** The promotion is over: the write that is under way for it, if any, is called off. */
+  /** Stops tracking the promotion's write, and resets the state if it is still WRITING. */
   synchronized void calledOff() {
     promotion = null;
     forget(SinkState.WRITING);
   }
 
   /**
-   * A write came to its end.
+   * Records a completed write.
    *
-   * @param whole whether it was of all that the feed has; else only some tables were written, and
-   *     how the others stand was said by the last write of all
+   * @param whole whether the write covered all tables; if not, the other tables keep their earlier
+   *     reports
    */
   synchronized void written(Object by, List<ScopeReport> now, boolean whole) {
     if (!whole && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
@@ -138,7 +143,7 @@ public final class SinkHealth {
     return reports.stream().mapToLong(report -> report.refused() + report.mismatched()).sum();
   }
 
-  /** Whether that was not why the last write did not come to its end. */
+  /** Returns whether the error differs from that of the last failed write. */
   synchronized boolean isNews(String because) {
     return !because.equals(why);
   }
@@ -150,15 +155,15 @@ public final class SinkHealth {
     return List.copyOf(all.values());
   }
 
-  /** A write failed, or what has to follow it, and will be tried again. */
+  /** Records that a write, or the start of ingest after it, failed and will be retried. */
   synchronized void failed(Object by, String because) {
     endedEarly(by, because);
     become(SinkState.FAILED, by);
   }
 
   /**
-   * A write ended early that nobody tries again, or not for this reason. A promotion may wait long
-   * before it writes again: until then others say how the sink stands.
+   * Records a write that ended early, without entering the FAILED state. If it was the promotion's
+   * write, other writes may change the state again, because the promotion may not retry soon.
    */
   synchronized void endedEarly(Object by, String because) {
     why = because;
@@ -169,9 +174,8 @@ public final class SinkHealth {
   }
 
   /**
-   * If it stands so, that is of no interest any more: another process took the place of the one
-   * that was written; or the sink is nobody's duty on this host now, and is written anew when it is
-   * again.
+   * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
+   * example after a proxy restart or while standby sync is paused.
    */
   public synchronized void forget(SinkState what) {
     if (state == what) {
@@ -180,11 +184,10 @@ public final class SinkHealth {
   }
 
   /**
-   * Ends what was said of the last write once nothing is left as it was of all that the cluster
-   * held then: what was refused has been cleared or has outlived its time, or a client came again
-   * and it was told of anew.
+   * Changes the state from PARTIAL to VERIFIED once all affected records have been deleted, have
+   * expired or were updated by clients.
    *
-   * @param isOver whether nothing is left of what a report lacks
+   * @param isOver tests whether the failures in a report are obsolete
    */
   void review(TableView table, long nowNanos, Predicate<ScopeReport> isOver) {
     NodeStatus.SinkStatus now = status();
@@ -209,13 +212,17 @@ public final class SinkHealth {
             .flatMap(scope -> table.records(scope).stream())
             .anyMatch(each -> each.usedMs() <= written.toEpochMilli());
     synchronized (this) {
-      if (!anyLeft && status().equals(now)) { // else a write has ended meanwhile
+      if (!anyLeft
+          && status()
+              .equals(
+                  now)) { // The status is unchanged, so no other write has finished during the
+                          // scan.
         become(SinkState.VERIFIED);
       }
     }
   }
 
-  /** What the operator should know of it; null if nothing. */
+  /** Returns a warning if the last write failed or was incomplete, or null. */
   synchronized @Nullable Warning warning() {
     if (state == SinkState.FAILED) {
       return WarningCatalogue.SINK_FAILED.with(
@@ -232,12 +239,14 @@ public final class SinkHealth {
                 + " had a different value when read back.");
   }
 
-  /** Whether it is being written, or could not be. */
+  /** Returns whether a promotion write is running or the last write failed. */
   synchronized boolean isUnfinished() {
     return state == SinkState.WRITING || state == SinkState.FAILED;
   }
 
-  /** What the last write should have put in place and did not, in words; null if nothing. */
+  /**
+   * Describes the records that the last write failed to restore, or returns null if there are none.
+   */
   public synchronized @Nullable String missing() {
     SortedMap<String, Long> missing =
         state == SinkState.VERIFIED ? new TreeMap<>() : missingByReason();
@@ -252,8 +261,8 @@ public final class SinkHealth {
   }
 
   /**
-   * Describes the records that this host could not place in its last write; null if there are none.
-   * A full table is left out, because the endpoint knows whether another member's is larger.
+   * Describes the records that the last write could not restore for a host-specific reason, or
+   * returns null. Ignores a full kernel table, which the endpoint reports separately.
    */
   synchronized @Nullable String rejected() {
     if (state != SinkState.PARTIAL) {

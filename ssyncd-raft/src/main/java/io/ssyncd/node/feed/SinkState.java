@@ -1,18 +1,21 @@
 package io.ssyncd.node.feed;
 
-/** How a sink stands; the names are part of the contract of {@code status -o json}. */
+/**
+ * The state of the writes to a Pound proxy or to kernel tables. The names are part of the output of
+ * {@code status -o json}.
+ */
 public enum SinkState {
   /**
-   * Not written since this process started; or its last write was called off, or was not whole and
-   * is nobody's duty now.
+   * The sink has not been written since the daemon started, or the last write was cancelled or its
+   * result is obsolete.
    */
   IDLE,
-  /** Being written. */
+  /** A promotion is writing records to the sink. */
   WRITING,
-  /** Written, read back, everything in place. */
+  /** All records were written and verified by reading them back. */
   VERIFIED,
-  /** Written, but some records were refused or read back otherwise. */
+  /** The write completed, but some records were refused or differed when read back. */
   PARTIAL,
-  /** The last write failed: nothing is known of what it holds. */
+  /** The last write failed, so the sink's contents are unknown. */
   FAILED
 }

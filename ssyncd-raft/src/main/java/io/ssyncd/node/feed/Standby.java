@@ -12,25 +12,35 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a feed's source runs in standby mode. A proxy sends events, so it is in standby
- * whenever it is not ingesting. Other sources poll, so they are in standby only while this host
- * holds the VIP, and for a short time after it held the VIP or ingested.
+ * Decides when a source runs in standby mode, in which it forwards records that local clients
+ * create to the leader. A proxy sends events, so it is in standby mode whenever it is not
+ * ingesting. Other sources poll, so they are in standby mode only while this host holds the VIP,
+ * and briefly after it held the VIP or ingested.
  *
- * <p>Changed on the node's thread; the queries are for any thread.
+ * <p>Only the node thread changes the mode.
  */
 public final class Standby {
-  /** Covers the time until the node notices the VIP, which it polls twice a second. */
+  /**
+   * A starting source also reports records used this long ago, because the VIP is polled only twice
+   * a second.
+   */
   private static final Duration LOOK_BACK = Duration.ofMillis(1500);
 
-  /** Covers a handover, and one more listing of a large kernel table after the last packet. */
+  /**
+   * How long a source keeps polling after the VIP has left. This covers a handover and one more
+   * listing of a large kernel table.
+   */
   private static final Duration LINGER = Duration.ofSeconds(15);
 
-  /** Where the records of one feed wait for the leader. Thread-safe. */
+  /** Queues locally created records until they are forwarded to the leader. Thread-safe. */
   public interface Queue extends StandbyIntake {
-    /** Takes a record that this node collected as the leader and may not have committed. */
+    /** Queues a record that this member ingested as the leader but may not have committed. */
     void requeue(SessionRecord record);
 
-    /** False if the last records were discarded for lack of the VIP, or refused by the leader. */
+    /**
+     * Returns false if the latest records were discarded because this host lacks the VIP, or were
+     * refused by the leader.
+     */
     boolean isForwarding();
 
     /** Returns the number of records that the leader has not acknowledged. */
@@ -52,7 +62,10 @@ public final class Standby {
   private long lastDrainedNanos = System.nanoTime();
   private boolean vipKnown;
 
-  /** Since when the source has run without a break, in either mode; by the clock of its records. */
+  /**
+   * The time since which the source has run continuously in any mode, in the clock that its records
+   * use.
+   */
   private long sinceMs;
 
   private long neededUntilNanos = System.nanoTime();
@@ -61,7 +74,10 @@ public final class Standby {
     this.local = local;
   }
 
-  /** Connects a source that supports standby mode. Others never leave the 1.0.0 contract. */
+  /**
+   * Sets the forwarding queue, which enables standby mode. Sources without a queue are only started
+   * and stopped, as in version 1.0.0.
+   */
   public void attach(Queue to) {
     queue = to;
   }
@@ -92,8 +108,8 @@ public final class Standby {
   }
 
   /**
-   * Returns how many records are waiting to be forwarded or, on the leader, to be written. It is 0
-   * if there were none at some call within the last {@link Readiness#MAX_DELAY}.
+   * Returns the number of records waiting to be forwarded or, on the leader, to be written. Returns
+   * 0 unless that backlog has existed for longer than {@link Readiness#MAX_DELAY}.
    */
   public long overdue(long nowNanos) {
     Queue to = queue;
@@ -139,7 +155,10 @@ public final class Standby {
     mode = next;
   }
 
-  /** Whether sessions that are made here reach the cluster while this node does not ingest. */
+  /**
+   * Returns whether the source can forward local records to the leader while this member is not
+   * ingesting.
+   */
   boolean isSupported() {
     return queue != null;
   }

@@ -18,12 +18,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which of the cluster's records this node writes nowhere when it takes over, and why: their feed
- * is stopped, is not one of this host's, or is of a kind that a promotion leaves out. From any
- * thread.
+ * Finds replicated records that this member would not restore after a failover, because their
+ * replication is stopped, their farm is not configured here, or {@code promotion.write} excludes
+ * their kind. Thread-safe.
  */
 public final class UnwrittenRecords {
-  /** Of so many feeds it is told. */
+  /** The maximum number of farms or record kinds that the message lists. */
   private static final int MAX_NAMED = 3;
 
   private final TableView table;
@@ -39,8 +39,8 @@ public final class UnwrittenRecords {
   }
 
   /**
-   * How many there are of which feeds, and why, in words; null if there are none, or this node is a
-   * witness and takes over from nobody.
+   * Describes how many records a failover would not restore, and why. Returns null if there are
+   * none or this member is a witness.
    */
   public @Nullable String text() {
     SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : counts();
@@ -115,7 +115,8 @@ public final class UnwrittenRecords {
   }
 
   /**
-   * The same for the status, on every member: it is to be known before somebody has to take over.
+   * Returns a warning if a failover to this member would not restore some records, or null.
+   * Followers report it too, so that operators learn of it before a failover.
    */
   public @Nullable Warning warning() {
     String text = text();

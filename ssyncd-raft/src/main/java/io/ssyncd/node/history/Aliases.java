@@ -4,11 +4,11 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
 /**
- * Tells which records are the same under other keys: from some entry on, the cluster may keep a
- * session by the label of its service, where it kept it by a position before.
+ * Normalises record keys, so that a record's history is followed across key formats. Older log
+ * entries may identify a session's service by position, and newer ones by label.
  */
 public interface Aliases {
-  /** Every key is a record of its own. */
+  /** The identity mapping, which treats every key as a separate record. */
   Aliases NONE =
       new Aliases() {
         @Override
@@ -22,9 +22,12 @@ public interface Aliases {
         }
       };
 
-  /** A key that all keys of the same record have in common. */
+  /** Returns the canonical key, which is the same for all keys of one record. */
   SessionKey key(SessionKey key);
 
-  /** The record under that key, and with a backend that can be compared. */
+  /**
+   * Returns the record with its key and backend in canonical form, so that versions can be
+   * compared.
+   */
   SessionRecord record(SessionRecord record);
 }

@@ -7,9 +7,9 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which entries took effect, found out from the log alone as {@link io.ssyncd.table.SessionTable}
- * did it: repeated and late ones changed nothing. Where the log begins in the middle of an epoch,
- * the first batch is believed; one of a later epoch shows that it was late itself.
+ * Determines from the Raft log alone which entries took effect, using the same rules for duplicate
+ * and stale entries as {@link io.ssyncd.table.SessionTable}. If the log starts in the middle of an
+ * epoch, the first batch is assumed valid until a batch from a later epoch proves it stale.
  */
 final class Fence {
   private static final int MAX_REQUESTS = 4096;
@@ -22,13 +22,13 @@ final class Fence {
   private boolean believed;
 
   /**
-   * @param first the oldest index of the log
+   * @param first the oldest index that the Raft log still contains
    */
   Fence(long first) {
     this.first = first;
   }
 
-  /** Whether a batch took effect. */
+  /** Returns whether a batch took effect, and advances the expected sequence number if so. */
   boolean passes(Entry.Batch batch) {
     if (!believed && epoch == 0) {
       return believe(batch);
@@ -43,7 +43,10 @@ final class Fence {
     return inTurn;
   }
 
-  /** Whether a batch shows that those before it, which were believed, came too late. */
+  /**
+   * Returns whether this batch proves that the batches at the start of the log were stale. If so,
+   * discards the epoch assumed from them.
+   */
   boolean refutes(Entry.Batch batch) {
     boolean refuted = believed && batch.epoch() > epoch && batch.epoch() < first;
     if (refuted) {
@@ -61,7 +64,7 @@ final class Fence {
     return true;
   }
 
-  /** Whether this is the first entry of a request. */
+  /** Records a request ID and returns whether this is its first occurrence. */
   boolean passes(UUID request) {
     if (!requests.add(request)) {
       return false;
@@ -72,7 +75,9 @@ final class Fence {
     return true;
   }
 
-  /** An OPEN that passed, or the end of a restore. */
+  /**
+   * Starts a new epoch. Called for an effective OPEN entry and at the end of a snapshot restore.
+   */
   void opened(long index, @Nullable String by) {
     epoch = index;
     sequence = 0;

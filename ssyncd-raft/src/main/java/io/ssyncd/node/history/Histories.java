@@ -15,14 +15,17 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
 
 /**
- * Reads the log for what it tells of records: all of it, some 256 MiB at most, which takes seconds.
- * One reads at a time; more wait, up to {@value #MAX_WAITING}. Thread-safe.
+ * Reads the change history of records from the Raft log. A query scans the whole log, up to about
+ * 256 MiB, which takes seconds. One query runs at a time, and up to {@value #MAX_WAITING} more may
+ * wait. Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Histories {
-  /** Records of one answer. */
+  /** The maximum number of records in one response. */
   public static final int MAX_RECORDS = 100;
 
-  /** Changes of one record that are told. */
+  /** The maximum number of changes reported per record. */
   public static final int MAX_CHANGES = 1_000;
 
   private static final int MAX_WAITING = 4;
@@ -32,24 +35,25 @@ public final class Histories {
   private final Semaphore places = new Semaphore(1 + MAX_WAITING);
   private final Semaphore reading = new Semaphore(1, true);
 
-  /** Histories of what this log has. */
+  /** Creates a reader that treats every key as a separate record. */
   public Histories(ReplicatedLog log) {
     this(log, Aliases.NONE);
   }
 
-  /** The same, where a record may have had other keys. */
+  /** Creates a reader that uses {@code aliases} to follow a record across different keys. */
   public Histories(ReplicatedLog log, Aliases aliases) {
     this.log = log;
     this.aliases = aliases;
   }
 
   /**
-   * Reads. Blocks.
+   * Scans the Raft log for changes to the matching records. Blocks.
    *
-   * @param who whose records
-   * @param held those of them that the table holds now
-   * @param mostChanges how many changes of each are told: the newest, up to {@link #MAX_CHANGES}
-   * @throws LogUnavailableException if the log is not running, or too many read
+   * @param who selects the records by key
+   * @param held the matching keys that are currently in the replicated state
+   * @param mostChanges how many of the newest changes to report per record, up to {@link
+   *     #MAX_CHANGES}
+   * @throws LogUnavailableException if the log is not running or too many queries are waiting
    */
   public LogHistory read(Predicate<SessionKey> who, Collection<SessionKey> held, int mostChanges)
       throws LogUnavailableException, InterruptedException {
@@ -87,7 +91,7 @@ public final class Histories {
         try {
           scan.entry(entry.index(), entry.atMs(), EntryCodec.decode(entry.entry(), interner));
         } catch (MalformedEntryException e) {
-          // The table skipped it as well, and said so.
+          // The state machine also skipped this malformed entry, and has already logged it.
           continue;
         }
       }

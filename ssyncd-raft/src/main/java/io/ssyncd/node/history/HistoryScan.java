@@ -16,7 +16,7 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Goes through the entries of a log in their order, and notes what they did to some records. */
+/** Replays Raft log entries in order and collects the changes to selected records. */
 final class HistoryScan {
   private final Predicate<SessionKey> who;
   private final Aliases aliases;
@@ -24,21 +24,21 @@ final class HistoryScan {
   private final int mostChanges;
   private final Collection<SessionKey> held;
 
-  /** By what the keys of a record have in common. */
+  /** The change history of each matching record, by canonical key. */
   private final Map<SessionKey, RecordTrack> tracks = new LinkedHashMap<>();
 
   private Fence fence = new Fence(1);
   private boolean whole = true;
   private boolean more;
 
-  /** What a restore brought so far of the records that are looked for; null outside of one. */
+  /** The matching records read so far from a snapshot restore; null outside a restore. */
   private @Nullable Map<SessionKey, SessionRecord> restoring;
 
   private @Nullable UUID restore;
 
   /**
-   * @param who whose records are looked for
-   * @param held those that are there now
+   * @param who selects the records by key
+   * @param held the matching keys that are currently in the replicated state
    */
   HistoryScan(
       Predicate<SessionKey> who,
@@ -54,7 +54,10 @@ final class HistoryScan {
     begin(1);
   }
 
-  /** The log begins here; all that was noted before is void. */
+  /**
+   * Discards all collected changes and restarts the scan, because the available log begins at
+   * {@code index}.
+   */
   void begin(long index) {
     fence = new Fence(index);
     whole = index <= 1;
@@ -159,7 +162,9 @@ final class HistoryScan {
     }
     Map<SessionKey, SessionRecord> brought = restoring;
     if (brought == null || !entry.request().equals(restore)) {
-      return; // it began before the log does, or another has taken its place
+      return; // Entries of a restore that began before the log's first index, or that was
+              // superseded, were
+      // skipped above.
     }
     if (step instanceof Entry.RestoreStep.Part part) {
       for (Mutation mutation : part.records()) {
@@ -175,7 +180,10 @@ final class HistoryScan {
     }
   }
 
-  /** What changed after the save stays as it is, which the log alone does not tell: see there. */
+  /**
+   * Adds the restored values to the histories. The real restore keeps records that changed after
+   * the save, but the log alone does not show which.
+   */
   private void restored(long index, long atMs, Map<SessionKey, SessionRecord> brought) {
     fence.opened(index, null);
     brought.values().forEach(saved -> track(saved.key()));

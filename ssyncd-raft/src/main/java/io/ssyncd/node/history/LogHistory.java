@@ -3,12 +3,12 @@ package io.ssyncd.node.history;
 import java.util.List;
 
 /**
- * What the log of this member tells of some records.
+ * The change histories of selected records, read from this member's Raft log.
  *
- * @param from the oldest index that the log still has; what was before is in the snapshot alone
+ * @param from the oldest index in the log; earlier entries were compacted into a snapshot
  * @param to the last index that was read
- * @param records by key, at most {@link Histories#MAX_RECORDS}
- * @param more whether there were more records
+ * @param records one history per key, at most {@link Histories#MAX_RECORDS}
+ * @param more whether further records matched
  */
 public record LogHistory(long from, long to, List<RecordHistory> records, boolean more) {
   public LogHistory {

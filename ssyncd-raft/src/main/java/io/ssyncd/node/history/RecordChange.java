@@ -4,23 +4,23 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An entry of the log changed a record.
+ * A change that one Raft log entry made to a record.
  *
- * @param index of the entry
- * @param atMs when it was proposed, by the leader's clock: milliseconds since 1970
- * @param what it did
- * @param record what it is since then; null if it is gone
+ * @param index the entry's log index
+ * @param atMs when the entry was proposed, in Unix milliseconds on the leader's clock
+ * @param what the type of change
+ * @param record the new value; null if the record was removed
  */
 public record RecordChange(long index, long atMs, What what, @Nullable SessionRecord record) {
-  /** What can happen to a record. */
+  /** The type of a change to a record. */
   public enum What {
-    /** It is there, or is as given from now on. */
+    /** The record was created or updated. */
     PUT,
-    /** It was taken out. */
+    /** The record was deleted individually. */
     DELETE,
-    /** It went with its farm or table. */
+    /** The record was deleted because its whole farm, table or map was cleared. */
     CLEAR,
-    /** The whole table was replaced by a saved one, which has it or not. */
+    /** A snapshot restore replaced or removed the record. */
     RESTORED
   }
 }

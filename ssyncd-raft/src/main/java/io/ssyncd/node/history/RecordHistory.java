@@ -5,15 +5,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the log tells of one record.
+ * The change history of one record, read from the Raft log.
  *
- * @param key whose
- * @param changes the newest ones, oldest first
- * @param older how many changes before these are in the log as well
- * @param origin the change since which the record is where it is: a session with this backend, an
- *     entry in its table. Null if the log does not tell: it was so before the log begins
- * @param certain whether {@code origin} is known to be that one; else the log begins so late that
- *     it may only have repeated what was so before
+ * @param key the record's key
+ * @param changes the most recent changes, oldest first
+ * @param older the number of earlier changes that are in the log but not listed
+ * @param origin the change that assigned the session's current backend or created the entry; null
+ *     if the log does not contain it
+ * @param certain whether {@code origin} is definitely that change; false if it may only repeat a
+ *     value from before the start of the log
  */
 public record RecordHistory(
     SessionKey key,

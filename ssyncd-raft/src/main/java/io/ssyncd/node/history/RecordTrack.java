@@ -10,15 +10,15 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** One record while the log is read, under all keys that it had. */
+/** Collects the changes to one record, under any of its keys, during a scan of the Raft log. */
 final class RecordTrack {
   private final Aliases aliases;
   private final int most;
 
-  /** By which it is held when the log ends. */
+  /** The keys under which the replicated state currently holds this record. */
   private final List<SessionKey> held = new ArrayList<>();
 
-  /** By which it is there now, as far as the log has told. */
+  /** The keys under which the record exists at the current position of the log scan. */
   private final Set<SessionKey> keys = new HashSet<>();
 
   private final Deque<RecordChange> changes = new ArrayDeque<>();
@@ -30,9 +30,10 @@ final class RecordTrack {
   private @Nullable RecordChange origin;
 
   /**
-   * @param key one of its keys
-   * @param most how many changes are kept
-   * @param fromTheBeginning whether the log is whole, so that the record is not there before it
+   * @param key any one of the record's keys
+   * @param most the maximum number of changes to keep
+   * @param fromTheBeginning whether the log starts at index 1, so that the record is known to be
+   *     absent initially
    */
   RecordTrack(SessionKey key, Aliases aliases, int most, boolean fromTheBeginning) {
     this.key = key;
@@ -45,7 +46,7 @@ final class RecordTrack {
     held.add(its);
   }
 
-  /** What was said of one of its keys. */
+  /** Records a put or delete of one of the record's keys. */
   void changed(SessionKey its, RecordChange change) {
     if (change.record() != null) {
       keys.add(its);
@@ -54,11 +55,11 @@ final class RecordTrack {
       keys.remove(its);
     }
     if (change.record() != null || keys.isEmpty()) {
-      changed(change); // else it is kept by another key since
+      changed(change); // A delete is ignored if the record still exists under another key.
     }
   }
 
-  /** What was said of all that there is. */
+  /** Records a clear or a snapshot restore, which affects all of the record's keys. */
   void replaced(RecordChange change) {
     keys.clear();
     SessionRecord after = change.record();
@@ -74,7 +75,7 @@ final class RecordTrack {
     SessionRecord after = change.record();
     boolean gone = change.what() != RecordChange.What.PUT && known && before == null;
     if (gone && after == null) {
-      return; // a deletion of what is not there changes nothing
+      return; // Deletions of an absent record were skipped above, so this change takes effect.
     }
     now = after;
     if (after == null) {
@@ -91,7 +92,10 @@ final class RecordTrack {
     changes.addLast(change);
   }
 
-  /** What the record is by now, as far as the log has told. */
+  /**
+   * Returns the record's value at the current position of the log scan, or null if absent or
+   * unknown.
+   */
   @Nullable SessionRecord now() {
     return now;
   }
@@ -100,7 +104,10 @@ final class RecordTrack {
     return aliases.record(before).sameTarget(aliases.record(after));
   }
 
-  /** One for each key that it is held by; one if it is not. */
+  /**
+   * Returns one history for each key under which the record currently exists, or a single history
+   * if it was deleted.
+   */
   List<RecordHistory> end() {
     List<RecordChange> all = new ArrayList<>(changes);
     boolean sure = origin != null && certain;

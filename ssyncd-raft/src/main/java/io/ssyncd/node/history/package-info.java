@@ -1,6 +1,6 @@
 /**
- * What the log still tells of a record: which entries changed it, when and how. Nothing is kept for
- * it in memory or in the table; whoever asks waits for the log to be read.
+ * Reconstructs the change history of records by scanning the Raft log on demand, without keeping
+ * any history in memory. Start with {@link Histories}.
  *
  * <p>An index from records to log entries was rejected, because it would cost 8 bytes per record.
  * Such an index would also find only a session's latest update, not the log entry that assigned its

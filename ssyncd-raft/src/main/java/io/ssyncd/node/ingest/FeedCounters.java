@@ -3,7 +3,10 @@ package io.ssyncd.node.ingest;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What a feed's intakes have counted since this process started, over all terms. Thread-safe. */
+/**
+ * The ingest queue counters of one farm or record kind, accumulated over all terms since the daemon
+ * started. Thread-safe.
+ */
 public final class FeedCounters {
   private final AtomicLong overflows = new AtomicLong();
   private final AtomicLong late = new AtomicLong();
@@ -16,18 +19,18 @@ public final class FeedCounters {
     overflows.incrementAndGet();
   }
 
-  /** A change came after the term it belonged to. */
+  /** Counts a change that arrived after the leader's term had ended. */
   void late() {
     late.incrementAndGet();
   }
 
-  /** A change that no batch can carry. */
+  /** Counts a change that was dropped because it does not fit into a log entry. */
   void unfit() {
     unfitNanos = System.nanoTime();
     unfit.incrementAndGet();
   }
 
-  /** A record that the table's limits do not admit. */
+  /** Counts a record that was rejected, for example by a record limit. */
   void refused() {
     refused.incrementAndGet();
   }
@@ -52,7 +55,7 @@ public final class FeedCounters {
     return unfit.get();
   }
 
-  /** Whether one came so lately. */
+  /** Returns whether a change was dropped as too large within the given time. */
   public boolean unfitWithin(Duration time, long nowNanos) {
     return unfit.get() > 0 && nowNanos - unfitNanos < time.toNanos();
   }

@@ -22,18 +22,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a source of this term has seen and the log has not taken yet: at most one change a key, the
- * latest, in the order in which the keys came.
+ * The ingest queue of one source during one leader term. Holds the latest change per key, in the
+ * order in which the keys first arrived.
  *
- * <p>Beyond its bounds changes of new keys are dropped, and those that make an entry longer; the
- * source is asked to look again when most of what waits is gone. What waits is kept, else a source
- * with more than the bound to tell would never be done telling.
+ * <p>A full queue drops changes to new keys and changes that enlarge a record, and the source runs
+ * a full resync after the queue has mostly drained. Queued changes survive an overflow, because a
+ * source with more records than the limit could otherwise never finish.
  */
 public final class FeedIntake implements Intake {
-  /** How many keys may wait. */
+  /** The maximum number of keys with a queued change. */
   public static final int MAX_KEYS = 262_144;
 
-  /** How many bytes may wait, by estimate: entries of kernel tables can be long. */
+  /**
+   * The maximum estimated size of the queued changes. The key limit is not enough, because kernel
+   * records can be large.
+   */
   static final long MAX_BYTES = 96L * 1024 * 1024;
 
   private static final int CAUGHT_UP = MAX_KEYS / 8;
@@ -50,7 +53,7 @@ public final class FeedIntake implements Intake {
 
   private final Map<Object, Mutation> waiting = new LinkedHashMap<>();
 
-  /** What the batch in flight took from here. */
+  /** The changes from this queue that are in the batch awaiting its commit. */
   private final List<Mutation> inFlight = new ArrayList<>();
 
   private Predicate<SessionRecord> admitted = record -> true;
@@ -61,11 +64,9 @@ public final class FeedIntake implements Intake {
   private boolean closed;
 
   /**
-   * An empty one.
-   *
-   * @param name of what is fed, for the log
-   * @param wake called after each change that was taken, by the source's thread
-   * @param onReplaced called by the source's thread
+   * @param name the source's name, for log messages
+   * @param wake called on the source's thread after a change is queued
+   * @param onReplaced called on the source's thread when the proxy has restarted
    * @param readsLabels see {@link Intake#readsLabels}
    */
   public FeedIntake(
@@ -93,8 +94,8 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Names who receives the records that are not known to be committed when the intake closes, and
-   * those that are offered later. The receiver must not block.
+   * Sets the callback that receives the records that may be uncommitted when the queue closes, and
+   * any records offered later. The callback must not block.
    */
   public void onUncommitted(Consumer<SessionRecord> receiver) {
     synchronized (waiting) {
@@ -102,7 +103,7 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Like {@link #offer}, but a queued record that is at least as new stays. */
+  /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
   boolean offerUnlessOlder(Mutation.Put put) {
     synchronized (waiting) {
       return (waiting.get(keyOf(put)) instanceof Mutation.Put queued
@@ -168,10 +169,11 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Moves what fits, what the limits admit, and what every member reads, into a batch.
+   * Moves queued changes into a batch until the batch is full, and drops those that exceed a record
+   * limit.
    *
-   * @param readable whether every member reads records of a kind
-   * @return whether anything was moved
+   * @param readable tests whether every member supports a record kind; other kinds stay queued
+   * @return whether any change was moved
    */
   boolean take(BatchBuilder batch, TableLimits limits, Predicate<Kind> readable) {
     synchronized (waiting) {
@@ -179,7 +181,9 @@ public final class FeedIntake implements Intake {
       for (Iterator<Mutation> next = waiting.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
         if (!readable.test(kindOf(mutation))) {
-          break; // all that comes through one feed is of one kind
+          break; // An unsupported kind stops the loop above, because all changes from one source
+                 // have the
+          // same kind.
         }
         if (!(mutation instanceof Mutation.Put put) || admitted.test(put.session())) {
           if (!limits.admits(mutation)) {
@@ -200,14 +204,17 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** The batch that took from here was committed. */
+  /** Forgets the in-flight changes. Called after their batch was committed. */
   void committed() {
     synchronized (waiting) {
       inFlight.clear();
     }
   }
 
-  /** False if the batch is full. What no batch can carry counts as carried: it is lost. */
+  /**
+   * Adds a change to the batch and returns false if the batch is full. A change that cannot be
+   * encoded is logged, dropped and reported as added.
+   */
   private boolean add(BatchBuilder batch, Mutation mutation) {
     try {
       return batch.add(mutation);
@@ -218,7 +225,7 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Whether changes were dropped and there is room again; says so once. */
+  /** Returns true once after each overflow, when the queue has drained enough for a resync. */
   boolean hasRoomAgain() {
     synchronized (waiting) {
       boolean caughtUp =
@@ -229,7 +236,7 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Whether records were refused for the table's limits since this was asked last. */
+  /** Returns whether a record limit has rejected any record since the previous call. */
   public boolean takeRefused() {
     synchronized (waiting) {
       boolean was = refused;
@@ -244,7 +251,10 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Drops what waits and takes nothing more: the term is over, or the feed was stopped. */
+  /**
+   * Closes the queue and passes its uncommitted records to the callback. Called when the term ends
+   * or replication is stopped.
+   */
   void close() {
     synchronized (waiting) {
       closed = true;
@@ -256,7 +266,10 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** A record in flight is superseded by a queued change of its key or a clear of its scope. */
+  /**
+   * Passes the queued and in-flight records to the callback for uncommitted records. Skips
+   * in-flight records that a queued change or clear supersedes.
+   */
   private void releaseUncommitted() {
     Stream.concat(
             inFlight.stream()
@@ -271,14 +284,16 @@ public final class FeedIntake implements Intake {
             });
   }
 
-  /** Whether it takes nothing more. */
   boolean isClosed() {
     synchronized (waiting) {
       return closed;
     }
   }
 
-  /** A clear says all of its scope; and it has to go before what comes after it. */
+  /**
+   * Drops the queued changes of a farm, table or map that is being cleared. The clear supersedes
+   * them and must precede all later changes.
+   */
   private void forget(Scope scope) {
     for (Iterator<Mutation> next = waiting.values().iterator(); next.hasNext(); ) {
       Mutation mutation = next.next();

@@ -5,9 +5,15 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
-/** An import's part in a term's batches. */
+/**
+ * A {@link RecordImport} that adds its records to the leader's batches through its own ingest
+ * queue.
+ */
 public final class ImportIntake extends RecordImport {
-  /** How many changes may wait: far below what an intake takes, for nothing may be dropped. */
+  /**
+   * The maximum number of queued changes. It is far below the ingest queue's capacity, because an
+   * import must never overflow the queue.
+   */
   static final int MOST_WAITING = 1 << 16;
 
   private final TableView table;
@@ -30,7 +36,10 @@ public final class ImportIntake extends RecordImport {
     ingest.add(intake);
   }
 
-  /** What not every member reads is refused: it would hold back all that comes behind it. */
+  /**
+   * Queues a change. A record of a kind that some member does not support is counted as refused,
+   * because it would block all later changes.
+   */
   @Override
   public boolean offer(Mutation mutation) {
     if (!ingest.reads(FeedIntake.kindOf(mutation))) {

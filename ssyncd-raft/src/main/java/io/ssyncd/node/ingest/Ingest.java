@@ -6,7 +6,6 @@ import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.Cause;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
@@ -29,14 +28,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Batches the changes of one leader term and proposes them to the log. At most one batch is in
- * flight; new changes queue in the intakes meanwhile. A batch without a response is proposed again
- * unchanged until it is known to be applied, because the table applies each sequence number once.
+ * Batches the changes of one leader term and proposes them to the Raft log. At most one batch is in
+ * flight; new changes queue meanwhile. An unconfirmed batch is proposed again unchanged, which is
+ * safe because each sequence number is applied only once (Raft paper, section 8).
  *
  * <p>A commit costs every member about as much CPU time as forty records do, so small batches are
- * paced. An idle log still gets a change at once.
+ * paced. After an idle period, a change is proposed immediately.
  *
- * <p>State belongs to the ingest thread, but where it says otherwise.
+ * <p>State is confined to the ingest thread unless noted otherwise.
  */
 public final class Ingest {
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
@@ -44,7 +43,10 @@ public final class Ingest {
   /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
   private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
 
-  /** A batch with at least this many changes, or the bytes below, is not followed by a pause. */
+  /**
+   * A batch with at least this many changes, or {@link #LARGE_BATCH_BYTES} bytes, is followed by
+   * the next batch without a pause.
+   */
   private static final int LARGE_BATCH = 512;
 
   private static final int LARGE_BATCH_BYTES = EntryCodec.MAX_ENTRY_BYTES / 2;
@@ -91,11 +93,11 @@ public final class Ingest {
   private record Drain(FeedIntake intake, CompletableFuture<Void> done) {}
 
   /**
-   * Of a term whose OPEN is applied.
+   * Creates the batcher for a leader term whose OPEN entry has been applied.
    *
    * @param thread the ingest thread
-   * @param broken told once if the log refuses this term's batches; by the ingest thread
-   * @param roomAgain told when an intake that dropped changes has room; by the ingest thread
+   * @param broken called once on the ingest thread if this term's batches are rejected
+   * @param roomAgain called on the ingest thread when a queue that overflowed has space again
    */
   public Ingest(
       LeaderTerm leaderTerm,
@@ -122,57 +124,65 @@ public final class Ingest {
     this.builder = new BatchBuilder(most, EntryCodec.MAX_MUTATIONS);
   }
 
-  /** See {@link Intake#readsLabels}; from any thread. */
+  /**
+   * Returns whether all members support session keys that identify a service by label. Thread-safe.
+   */
   public boolean readsLabels() {
     return gate.isOpen(UpgradeGate.LABELS);
   }
 
-  /** Whether every member reads records of a kind; from any thread. */
+  /** Returns whether every member's software version supports a record kind. Thread-safe. */
   boolean reads(Kind kind) {
     return gate.isOpen(kind);
   }
 
-  /** From any thread. */
+  /** Registers a queue whose changes are included in future batches. Thread-safe. */
   public void add(FeedIntake intake) {
     intakes.add(intake);
   }
 
-  /** Adds the one intake whose changes come before all others in a batch. From any thread. */
+  /** Registers the one queue whose changes come first in every batch. Thread-safe. */
   void addFirst(FeedIntake intake) {
     first = intake;
     add(intake);
   }
 
-  /** From any thread. What waits there is dropped. */
+  /** Unregisters and closes a queue, which drops its pending changes. Thread-safe. */
   public void remove(FeedIntake intake) {
     intakes.remove(intake);
     intake.close();
     thread.execute(this::settleDrains);
   }
 
-  /** Something waits. From any thread; never blocks. */
+  /** Signals that a queue has new changes. Thread-safe; never blocks. */
   public void wake() {
-    // A landing batch looks for the next one itself, after this is false.
+    // No wake-up is needed while a batch is in flight, because its completion starts the next
+    // batch.
     if (!flying && !ended && pumping.compareAndSet(false, true)) {
       thread.execute(this::pump);
     }
   }
 
-  /** Done when nothing of that intake waits or flies. From any thread. */
+  /**
+   * Returns a future that completes when the queue has no pending or in-flight changes, or ingest
+   * has ended. Thread-safe.
+   */
   public CompletableFuture<Void> drained(FeedIntake intake) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     thread.execute(
         () -> {
           drains.add(new Drain(intake, done));
-          pump(); // A handover waits for this, so skip the pause between batches.
+          pump(); // A handover waits for the drain, so the call above skips the pause between
+                  // batches.
           settleDrains();
         });
     return done;
   }
 
-  /** Proposes nothing more; what is in flight may still be committed. From any thread. */
+  /** Stops proposing batches. A batch in flight may still be committed. Thread-safe. */
   public void end() {
-    // Closed first: a caller of drained() tells a commit from the end by the intake's state.
+    // Close the queues first, because callers waiting for a drain check the closed flag to
+    // distinguish a commit from a shutdown.
     for (FeedIntake intake : intakes) {
       intake.close();
     }
@@ -208,7 +218,7 @@ public final class Ingest {
   }
 
   private void pauseFor(long nanos) {
-    pumping.set(true); // The timer will pump, so sources need not wake this thread.
+    pumping.set(true); // The timer proposes the next batch, so sources need not wake this thread.
     if (!pauseScheduled) {
       pauseScheduled = true;
       NodeLoop.Timer unused =
@@ -221,7 +231,10 @@ public final class Ingest {
     }
   }
 
-  /** What is left now waits for members to be upgraded, of which nobody tells. */
+  /**
+   * The remaining changes are blocked until all members are upgraded. No event signals that, so
+   * poll.
+   */
   private void lookAgain() {
     if (!looking && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
       looking = true;
@@ -235,7 +248,10 @@ public final class Ingest {
     }
   }
 
-  /** Each batch begins at the next feed, so that a busy one does not hold the others. */
+  /**
+   * Fills the batch and returns the queues that contributed. The starting queue rotates, so that a
+   * busy source cannot starve the others.
+   */
   private Set<FeedIntake> collect() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
@@ -331,7 +347,10 @@ public final class Ingest {
     offerRoom();
   }
 
-  /** Also when all that waited was refused: a table that is full has to hear of deletions. */
+  /**
+   * Triggers a resync for each queue that has drained after an overflow. This also runs if all
+   * changes were rejected, because a full replicated state still needs the dropped deletions.
+   */
   private void offerRoom() {
     for (FeedIntake intake : intakes) {
       if (intake.hasRoomAgain()) {

@@ -2,7 +2,10 @@ package io.ssyncd.node.ingest;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What was ingested since this process started, over all terms. Thread-safe. */
+/**
+ * Counts the batches and changes that this member has committed as leader since the daemon started.
+ * Thread-safe.
+ */
 public final class IngestCounters {
   private final AtomicLong batches = new AtomicLong();
   private final AtomicLong mutations = new AtomicLong();
@@ -21,22 +24,22 @@ public final class IngestCounters {
     repeated.incrementAndGet();
   }
 
-  /** Batches that are known to be applied. */
+  /** Returns the number of batches that are known to be applied. */
   long batches() {
     return batches.get();
   }
 
-  /** Changes in those. */
+  /** Returns the total number of record changes in the applied batches. */
   public long mutations() {
     return mutations.get();
   }
 
-  /** How often a batch was proposed again because the log had not answered. */
+  /** Returns how often a batch was proposed again because its commit was not confirmed. */
   public long repeats() {
     return repeated.get();
   }
 
-  /** Batches that turned out to have been applied when they were proposed again. */
+  /** Returns the number of retried batches that turned out to be applied already. */
   public long duplicates() {
     return duplicates.get();
   }

@@ -8,20 +8,21 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Proposes the records that other members, or this one, collected while they were not ingesting.
- * Lives for one term. Thread-safe.
+ * Proposes the records that any member collected while it was not ingesting as the leader. Lives
+ * for one term. Thread-safe.
  *
- * <p>Each record is compared with the table when its batch is built, because every earlier batch
- * has been applied by then. Merged records come first in a batch, so that the leader's own changes
- * to the same keys win.
+ * <p>Each record is compared with the replicated state when its batch is built, because every
+ * earlier batch has been applied by then. Merged records come first in a batch, so that the
+ * leader's own changes to the same keys win.
  */
 public final class MergeIntake {
   private final Ingest ingest;
   private final FeedIntake intake;
 
   /**
-   * @param inOwnTime the table with its watermarks in the time of this host
-   * @param aliases finds a record that the table holds under another form of its key
+   * @param inOwnTime the replicated state, with the times of clear and purge commands converted to
+   *     this host's clock
+   * @param aliases finds a record that is replicated under another form of its key
    */
   public MergeIntake(TableView table, TableView inOwnTime, HostRecords aliases, Ingest ingest) {
     this.ingest = ingest;
@@ -38,7 +39,10 @@ public final class MergeIntake {
     ingest.addFirst(intake);
   }
 
-  /** The newer record wins, and the cluster's wins a tie. A dropped record stays dropped. */
+  /**
+   * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
+   * that an operator has cleared or purged since its last use.
+   */
   private static boolean wins(SessionRecord record, TableView table, HostRecords aliases) {
     SessionRecord held = table.get(record.key());
     if (held == null) {
@@ -48,10 +52,11 @@ public final class MergeIntake {
   }
 
   /**
-   * Merges records. Repeating a call is harmless.
+   * Merges records into the replicated state. Idempotent.
    *
-   * @return true once each record is committed or has lost; false if the caller must retry, because
-   *     the term ended, the queue is full or a member cannot read these records yet
+   * @return true once each record is committed or rejected as outdated; false if the caller must
+   *     retry, because the term ended, the queue is full or a member does not support these records
+   *     yet
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     for (SessionRecord record : records) {

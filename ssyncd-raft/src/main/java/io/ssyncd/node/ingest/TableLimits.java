@@ -9,13 +9,18 @@ import io.ssyncd.table.TableView;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * The bounds of the table, enforced by whoever proposes: the table itself must not refuse what was
- * committed, or members would differ. Only new records are refused; known ones may change.
+ * Limits the number of replicated records per kind. The leader enforces the limits before it
+ * proposes, because replicas would diverge if they rejected committed entries. Only new records are
+ * rejected; existing ones may change.
  *
- * <p>{@link #admits} and {@link #beginBatch} are called by the ingest thread; the rest by any.
+ * <p>Only the ingest thread may call {@link #admits} and {@link #beginBatch}; the other methods are
+ * thread-safe.
  */
 public final class TableLimits {
-  /** Room is there again below this share of a bound. */
+  /**
+   * Rejected records are requested again once the record count falls below this fraction of the
+   * limit.
+   */
   private static final double RELIEVED = 0.95;
 
   private volatile NodeConfig.Limits limits;
@@ -29,32 +34,35 @@ public final class TableLimits {
     this.table = table;
   }
 
-  /** Other bounds hold from now on. */
+  /** Applies the limits of a reloaded configuration. */
   public void exchange(NodeConfig.Limits next) {
     limits = next;
   }
 
-  /** How many records of a kind there may be. */
+  /** Returns the configured maximum number of records of a kind. */
   public int most(Kind kind) {
     return limits.most(kind);
   }
 
-  /** How many new records were refused. */
+  /** Returns the number of new records that were rejected because the limit was reached. */
   public long dropped(Kind kind) {
     return dropped.get(kind.ordinal());
   }
 
-  /** Whether new records are refused now. */
+  /** Returns whether the limit is reached, so that new records of this kind are rejected. */
   public boolean full(Kind kind) {
     return table.count(kind) >= most(kind);
   }
 
-  /** Whether there is room again for a while. */
+  /**
+   * Returns whether the record count is far enough below the limit to request rejected records
+   * again.
+   */
   public boolean relieved(Kind kind) {
     return table.count(kind) < most(kind) * RELIEVED;
   }
 
-  /** Everything that was proposed is in the table; a new batch begins. */
+  /** Resets the per-batch counts. All earlier batches must already be applied. */
   void beginBatch() {
     for (Kind kind : Kind.values()) {
       added[kind.ordinal()] = 0;
@@ -62,7 +70,7 @@ public final class TableLimits {
     }
   }
 
-  /** Whether a change may be proposed in this batch; counts it if not. */
+  /** Returns whether a change fits within the record limit, and counts it as rejected otherwise. */
   boolean admits(Mutation mutation) {
     if (!(mutation instanceof Mutation.Put put)) {
       return true;

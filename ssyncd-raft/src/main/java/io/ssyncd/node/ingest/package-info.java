@@ -1,27 +1,27 @@
 /**
- * What sources see, brought to the log in batches, within the bounds of the table. Internal: no API
- * for programs.
+ * Commits the leader's local changes to the Raft log in batches, within the record limits. Internal
+ * API. Start with {@link Ingest}.
  *
- * <p>An overflow of an ingest queue does not discard the changes that are already queued. A large
- * Pound sends its sessions faster than the log commits them, so a resync that started over after
- * each overflow would never finish. A deletion that a full queue drops is queued again later,
- * because the source remembers each deletion until the record is gone from the replicated state.
+ * <p>Each ingest queue holds the latest change per key, up to 262,144 keys and 96 MiB. A full queue
+ * drops changes to keys that are not already queued. When it drains, ssyncd compares all local
+ * records with the replicated state (a full resync).
+ *
+ * <p>An overflow does not discard queued changes. A large Pound sends its sessions faster than the
+ * log commits them, so a resync that started over after each overflow would never finish. A dropped
+ * deletion is queued again later, because the source remembers each deletion until the record is
+ * gone from the replicated state.
  *
  * <p>At most one batch is in flight. After a batch of fewer than 512 changes, the next batch waits
  * 20 ms, because the fixed cost of a commit far exceeds the cost of a few records. Revisit this
  * design if full batches (4,096 changes or 128 KiB) become common.
  *
- * <p>The ingest queue of a farm, table or map holds the latest change per key, up to 262,144 keys
- * and 96 MiB. A full queue drops changes to keys that are not already queued, and when it drains,
- * ssyncd compares all local records with the replicated state (a full resync).
- *
  * <p>If the leader does not know whether a batch was committed, it proposes the identical batch
- * again. If the batches' sequence numbers show a gap or an unexpected duplicate, the leader opens a
- * new epoch and runs a full resync.
+ * again. If the sequence numbers show a gap or an unexpected duplicate, the leader opens a new
+ * epoch and runs a full resync.
  *
- * <p>A batch of changes takes 2.4 ms to commit and apply. Allowing a second batch in flight would
- * be the most effective optimisation, but the code that retries batches and detects missing ones
- * assumes a single batch. Encoding takes only 1.5% of the leader's time, and socket I/O 3%.
+ * <p>A batch takes 2.4 ms to commit and apply. Allowing a second batch in flight would be the most
+ * effective optimisation, but the code that retries batches and detects missing ones assumes a
+ * single batch. Encoding takes only 1.5% of the leader's time, and socket I/O 3%.
  */
 @NullMarked
 package io.ssyncd.node.ingest;

@@ -5,23 +5,25 @@ import io.ssyncd.table.TableView;
 import java.util.function.BooleanSupplier;
 
 /**
- * Whether the cluster holds records, as far as this node can know it: one that was just started has
- * not read its log yet, and its table says nothing.
+ * Determines whether the cluster holds any records. The local replica alone is not enough, because
+ * a member that has just started has not applied its log yet.
  *
- * @param caughtUp whether this node has applied, once since its start, what was committed
+ * @param caughtUp whether this member has applied the committed log once since its start
  */
 public record ClusterContents(TableView table, Freshness freshness, BooleanSupplier caughtUp) {
-  /** Whether the table here is the cluster's. */
+  /** Returns whether the local replica has caught up with the cluster since the daemon started. */
   boolean isKnown() {
     return caughtUp.getAsBoolean();
   }
 
-  /** Whether there is a record. */
+  /** Returns whether the cluster is known to hold at least one record. */
   boolean isSomething() {
     return isKnown() && !table.counts().isEmpty();
   }
 
-  /** Whether there is none; a new member that nobody has told anything takes it for granted. */
+  /**
+   * Returns whether the cluster holds no records. A new member that has never caught up assumes so.
+   */
   boolean isNothing() {
     return (isKnown() || freshness.isNone()) && table.counts().isEmpty();
   }

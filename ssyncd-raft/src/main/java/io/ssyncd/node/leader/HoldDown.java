@@ -6,15 +6,17 @@ import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * When leadership may follow an address that moves. One that comes after a calm is followed as soon
- * as it has settled, which passes over the double masters of keepalived; one that comes back
- * shortly after it left has to stay for the hold-down first, so that an address that flaps takes
- * leadership with it once, not each time.
+ * Debounces VIP moves before leadership follows them. Normally the VIP must stay for a short settle
+ * time, which hides keepalived's brief double masters. A VIP that returns soon after it left must
+ * stay for the hold-down time, so that a flapping VIP moves leadership only once.
  *
- * <p>Times are those of {@link System#nanoTime}. On one thread.
+ * <p>Times come from {@link System#nanoTime}. Not thread-safe.
  */
 final class HoldDown {
-  /** So many moves in a window are a flapping address: it came and went twice. */
+  /**
+   * The VIP counts as flapping after this many moves in one window, which means that it arrived and
+   * left twice.
+   */
   static final int FLAPS = 4;
 
   private static final Duration LEAST_WINDOW = Duration.ofMinutes(1);
@@ -30,10 +32,10 @@ final class HoldDown {
   private long moves;
 
   /**
-   * Of an address that is not here.
+   * Creates a tracker that assumes the VIP is on another host.
    *
-   * @param settle how long an address that comes after a calm has to stay
-   * @param holdDown how long it has to stay if it was here, and settled, so lately
+   * @param settle how long a newly arrived VIP must stay
+   * @param holdDown how long the VIP must stay if it left this host less than this time ago
    */
   HoldDown(Duration settle, Duration holdDown) {
     this.settle = settle.toNanos();
@@ -42,7 +44,7 @@ final class HoldDown {
     this.window = (ten.compareTo(LEAST_WINDOW) > 0 ? ten : LEAST_WINDOW).toNanos();
   }
 
-  /** Records where the VIP is. An expected move does not count as flapping. */
+  /** Records whether the VIP is on this host. An expected move does not count as flapping. */
   void look(boolean isHere, boolean expected, long now) {
     while (!lately.isEmpty() && now - lately.getFirst() > window) {
       lately.removeFirst();
@@ -67,17 +69,17 @@ final class HoldDown {
     }
   }
 
-  /** Whether the address is here, and to be followed. */
+  /** Returns whether the VIP has been on this host long enough for leadership to follow it. */
   boolean isFollowed(long now) {
     return here && now - cameAt >= wait;
   }
 
-  /** Whether it comes and goes. */
+  /** Returns whether the VIP has recently moved to and from this host several times. */
   boolean flaps() {
     return lately.size() >= FLAPS;
   }
 
-  /** How often it came or went. */
+  /** Returns how often the VIP has arrived at or left this host. */
   long moves() {
     return moves;
   }

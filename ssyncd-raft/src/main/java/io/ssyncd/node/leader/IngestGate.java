@@ -5,8 +5,9 @@ import io.ssyncd.node.base.LeaderTerm;
 import java.time.Duration;
 
 /**
- * Whether the sources of a leader may speak: a majority answers, traffic comes here, and the sinks
- * are written, or have had the time to be. On the node's thread.
+ * Decides whether the leader may ingest local changes. That requires a quorum, the VIP on this
+ * host, and either completed writes to all sinks or an expired promotion deadline. Confined to the
+ * node thread.
  */
 final class IngestGate {
   private final Duration deadline;
@@ -15,28 +16,29 @@ final class IngestGate {
   private boolean closed;
 
   /**
-   * @param deadline those whose sinks are written by then do not wait for the others
+   * @param deadline the time after the election from which written farms no longer wait for the
+   *     remaining ones
    */
   IngestGate(Duration deadline) {
     this.deadline = deadline;
   }
 
-  /** A term begins: whoever was elected had a majority. */
+  /** Assumes a quorum at the start of a term, because winning the election required one. */
   void begin() {
     quorum = true;
   }
 
   /**
-   * Looks.
+   * Updates the quorum and VIP conditions.
    *
-   * @param here whether the address that traffic comes to is on this host
+   * @param here whether the VIP is on this host
    */
   void look(LogStatus status, boolean here) {
     quorum = status.quorum();
     addressHere = here;
   }
 
-  /** Nothing is ingested any more. */
+  /** Blocks ingest permanently. Called at shutdown. */
   void close() {
     closed = true;
   }
@@ -46,9 +48,9 @@ final class IngestGate {
   }
 
   /**
-   * Whether sources of sinks that are written may speak.
+   * Returns whether the leader may ingest from the sources whose sinks have been written.
    *
-   * @param verified whether all sinks are
+   * @param verified whether all sinks have been written
    */
   boolean isOpen(LeaderTerm leaderTerm, boolean verified) {
     return quorum && addressHere && !closed && (verified || isPastDeadline(leaderTerm));
@@ -58,7 +60,7 @@ final class IngestGate {
     return System.nanoTime() - leaderTerm.electedNanos() >= deadline.toNanos();
   }
 
-  /** Why it is shut, of a term that has verified its sinks. */
+  /** Returns why ingest is blocked, assuming that all sinks have been written. */
   String whyNot() {
     if (closed) {
       return "the daemon is shutting down";

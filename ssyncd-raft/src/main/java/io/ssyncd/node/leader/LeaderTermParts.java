@@ -22,7 +22,10 @@ import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.table.SessionTable;
 import java.util.concurrent.CompletableFuture;
 
-/** Makes what a term is made of: one way into the log, and a part in it for each live feed. */
+/**
+ * Creates the components of one leader term: the batcher that proposes changes, and the per-term
+ * state of each replicated farm and record kind.
+ */
 public final class LeaderTermParts implements PromotionParts {
   private final NodeConfig config;
   private final NodeTuning tuning;
@@ -39,9 +42,9 @@ public final class LeaderTermParts implements PromotionParts {
   private final IngestCounters ingested = new IngestCounters();
 
   /**
-   * @param loop the node's thread
-   * @param ingestThread what brings changes to the log runs there
-   * @param clock that of whoever stamped the entries of kernel tables
+   * @param loop the node thread
+   * @param ingestThread the thread that batches and proposes changes
+   * @param clock the offset of the clock that timestamped the kernel records
    */
   public LeaderTermParts(
       NodeConfig config,
@@ -70,7 +73,7 @@ public final class LeaderTermParts implements PromotionParts {
     this.clock = clock;
   }
 
-  /** What was ingested, over all terms. */
+  /** Returns the ingest counters, accumulated over all terms. */
   public IngestCounters ingested() {
     return ingested;
   }

@@ -13,16 +13,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * After an unplanned election, hands leadership to a healthy member that holds the VIP, so that the
- * VIP does not have to move. The holder is either the old leader, which had only paused, or the
- * member that keepalived chose while the election was running.
+ * After an unplanned election, transfers leadership to a healthy member that holds the VIP, so that
+ * the VIP does not have to move. The holder is either the old leader, which had only paused, or the
+ * member that keepalived chose during the election.
  *
- * <p>Meanwhile the new leader does not wait to be promoted. It only uses a track value that takes
- * an abandoned VIP and preempts no serving member, so a real crash is not handled later. Used on
- * the node's thread.
+ * <p>The new leader's promotion continues meanwhile, so a real crash is handled without delay. Its
+ * track file value takes over an abandoned VIP but preempts no serving member. Confined to the node
+ * thread.
  */
 public final class LeadershipReturn {
-  /** Counted from the election, which takes at least 0.4 s of a pause by default. */
+  /**
+   * How long a new leader waits for the VIP holder to respond, counted from the election. By
+   * default, the election itself takes at least 0.4 s.
+   */
   static final Duration WINDOW = Duration.ofMillis(1500);
 
   private static final Logger log = LoggerFactory.getLogger(LeadershipReturn.class);
@@ -35,7 +38,10 @@ public final class LeadershipReturn {
   private CompletableFuture<Void> transfer = CompletableFuture.completedFuture(null);
   private long transferTerm = -1;
 
-  /** A holder that has resumed on a busy host gets more time to report that it follows. */
+  /**
+   * Whether the VIP holder is reachable. If so, it gets twice as long to report that it is a
+   * follower.
+   */
   private boolean holderAnswers;
 
   public LeadershipReturn(
@@ -63,7 +69,7 @@ public final class LeadershipReturn {
         && members.known().stream().anyMatch(this::heldVip);
   }
 
-  /** Starts the handover, at most once per term. */
+  /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
   public void tick(PromotionState.View view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
     if (term == transferTerm || !isPending(view, vip)) {
@@ -72,7 +78,8 @@ public final class LeadershipReturn {
     }
     String holder = successors.vipHolder(own).orElse(null);
     holderAnswers = holder != null;
-    // The last notice of a leader that crashed or is still paused has neither state.
+    // Require FOLLOWER or DRAINING, because a crashed or paused leader's last status message shows
+    // neither.
     NodeState state = holder == null ? null : members.state(holder);
     if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
       log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);

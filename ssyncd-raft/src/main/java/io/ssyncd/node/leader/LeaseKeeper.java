@@ -11,9 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renews the lease of a term while a majority answers. A tick that comes late means that this
- * process stood still (SIGSTOP, a long collection, a sleeping host): what it thinks it knows of the
- * cluster may be old, so that the lease is renewed only after a barrier. On the node's thread.
+ * Renews the leader's lease while a quorum responds (Ongaro's dissertation, section 6.2). A late
+ * tick means that the process was paused, for example by SIGSTOP or garbage collection. The lease
+ * is then renewed only after a read barrier confirms leadership. Confined to the node thread.
  */
 public final class LeaseKeeper {
   private static final Logger log = LoggerFactory.getLogger(LeaseKeeper.class);
@@ -31,7 +31,7 @@ public final class LeaseKeeper {
     this.lease = lease;
   }
 
-  /** To be called several times a lease. */
+  /** Renews the lease if possible. Call several times per lease period. */
   public void tick(LogStatus status, @Nullable LeaderTerm leaderTerm) {
     long now = System.nanoTime();
     long gap = now - lastTick;

@@ -22,28 +22,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * From winning an election to ingesting, and back: the state machine of {@link NodeState}. See
- * docs/internals/design/leadership.md for why it is as it is.
+ * The state machine that takes a member from winning an election to replicating its local changes,
+ * and back. See {@link NodeState} and docs/internals/design/leadership.md.
  *
- * <pre>
- * FOLLOWER -> ELECTED       this node was elected; its OPEN is proposed until it is applied
- * ELECTED -> CAUGHT_UP      it is applied, and so is everything before it; its index is the epoch
- * CAUGHT_UP -> WRITING      at once
- * WRITING -> VERIFIED       every sink was written, and the services are ready
- * VERIFIED -> INGESTING     a majority answers, and the address is here
- * WRITING -> INGESTING      the same, and the deadline has passed: those that were written
- * INGESTING -> VERIFIED     one of these no longer; or -> WRITING, if not every sink was written
- * any -> DRAINING           leadership was lost, or another OPEN took the place of this one's, or a
- *                           restore ended its epoch
- * DRAINING -> FOLLOWER      no sink is written any more; or -> ELECTED, if this node leads (again)
- * </pre>
+ * <ul>
+ *   <li>FOLLOWER to ELECTED: the member won an election and proposes its OPEN entry.
+ *   <li>ELECTED to CAUGHT_UP: that entry is applied, and with it all earlier ones (Raft paper,
+ *       sections 5.4.2 and 8). Its index is the epoch.
+ *   <li>CAUGHT_UP to WRITING: immediately.
+ *   <li>WRITING to VERIFIED: all sinks are written and the services are ready.
+ *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After the deadline,
+ *       WRITING also moves to INGESTING, for the written sinks only.
+ *   <li>INGESTING back to VERIFIED or WRITING: the quorum or the VIP is lost.
+ *   <li>Any leader state to DRAINING: leadership is lost, or another OPEN entry or a restore ends
+ *       the epoch.
+ *   <li>DRAINING to FOLLOWER: all writes have stopped. A member that still leads moves to ELECTED
+ *       instead.
+ * </ul>
  *
- * <p>All of it runs on the node's thread, but for {@link #fence} and {@link #view}.
+ * <p>Confined to the node thread, except for {@link #fence} and {@link #view}.
  */
 public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
-  /** An epoch that lasted so long was no flapping. */
+  /** The backoff for restarting a promotion is reset if the previous epoch lasted this long. */
   private static final Duration CALM = Duration.ofSeconds(30);
 
   private final NodeConfig config;
@@ -65,9 +67,9 @@ public final class Promotion {
   private boolean verified;
 
   /**
-   * @param aside whether this node is to lead nobody: a witness, or one that is out of service
-   * @param parts makes what a term needs
-   * @param changed called on the node's thread when the state has changed
+   * @param aside whether this member must not lead, because it is a witness or in maintenance mode
+   * @param parts creates the components of a leader term
+   * @param changed called on the node thread when the state has changed
    */
   public Promotion(
       NodeConfig config,
@@ -93,19 +95,22 @@ public final class Promotion {
     return state.view();
   }
 
-  /** The sources and sinks of the present term; null outside WRITING to INGESTING. */
+  /**
+   * Returns the sources and sinks of the current term, or null unless the state is WRITING,
+   * VERIFIED or INGESTING.
+   */
   public @Nullable LeaderFeeds feeds() {
     return feeds;
   }
 
-  /** Whether this node leads in this term. */
+  /** Returns whether this member is the Raft leader. */
   public boolean leads() {
     return leads;
   }
 
   /**
-   * The log says that this node no longer leads: whatever is done in the name of its term stops,
-   * before the node's thread has come to hear of it. From any thread.
+   * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
+   * node thread. Thread-safe.
    */
   public void fence(Role role, long inTerm) {
     LeaderTerm now = leaderTerm;
@@ -114,7 +119,7 @@ public final class Promotion {
     }
   }
 
-  /** This node's role changed. */
+  /** Starts or ends a promotion after a change of this member's Raft role or term. */
   public void role(Role role, long inTerm) {
     boolean now = role == Role.LEADER;
     if (leaderTerm != null && (!now || inTerm != term)) {
@@ -131,7 +136,10 @@ public final class Promotion {
     }
   }
 
-  /** Whether it was elected and has opened no epoch, for it is to lead nobody. */
+  /**
+   * Returns whether this member was elected but skipped the promotion, because it is a witness or
+   * was in maintenance mode.
+   */
   private boolean wasHandingOn() {
     return leaderTerm == null && state.now() == NodeState.ELECTED;
   }
@@ -176,7 +184,10 @@ public final class Promotion {
     return which == leaderTerm && !which.isOver() && state.now() == NodeState.ELECTED;
   }
 
-  /** An OPEN was applied, or the table was replaced: is the newest one ours? */
+  /**
+   * Checks whether this leader's OPEN entry has been applied or superseded. Called after an OPEN
+   * entry, a command or a snapshot is applied.
+   */
   public void tableChanged() {
     LeaderTerm now = leaderTerm;
     if (now == null || now.isOver()) {
@@ -196,12 +207,15 @@ public final class Promotion {
     }
   }
 
-  /** Whether no OPEN came after that of this node's epoch, and no table took its place. */
+  /**
+   * Returns whether this leader's epoch is still current, with no later OPEN entry or snapshot
+   * restore.
+   */
   private boolean isNewest(long epoch) {
     return table.epoch() == epoch && config.name().equals(table.ingester());
   }
 
-  /** What came after it, in words. */
+  /** Describes the event that ended this leader's epoch, for log messages. */
   private String newest() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
@@ -216,8 +230,8 @@ public final class Promotion {
   }
 
   /**
-   * Batches of this epoch are refused from now on, though this node may lead: a late OPEN of an
-   * earlier leader does that, or a gap, which would be a bug. A new epoch begins all over.
+   * Ends the current epoch and, if this member still leads, starts a new promotion after a backoff.
+   * Typical causes are an earlier leader's late OPEN entry or a gap in the batch sequence.
    */
   void superseded(String why) {
     if (leaderTerm == null) {
@@ -241,7 +255,7 @@ public final class Promotion {
         });
   }
 
-  /** Told by the log's refusal of a batch. */
+  /** Restarts the promotion after a batch of this leader's changes was rejected. */
   void broken(LeaderTerm which, String why) {
     if (which == leaderTerm) {
       log.warn(
@@ -277,7 +291,9 @@ public final class Promotion {
                     }));
   }
 
-  /** Drained, and not to begin again. */
+  /**
+   * Moves from DRAINING to FOLLOWER once all writes have stopped and no new promotion will start.
+   */
   private void settle() {
     if (leaderTerm == null
         && state.now() == NodeState.DRAINING
@@ -287,33 +303,38 @@ public final class Promotion {
     }
   }
 
-  /** Silences the sources, for what they have said to be committed before {@link #close}. */
+  /**
+   * Stops ingest permanently, so that the queued changes can be committed before {@link #close}.
+   */
   public void quiet() {
     gate.close();
     advance();
   }
 
-  /** Ends the term and begins none any more. */
+  /** Ends the current leader term and prevents further promotions. */
   public void close() {
     gate.close();
     end("the daemon is shutting down");
   }
 
   /**
-   * Looks at everything that changes with time.
+   * Re-evaluates the quorum, the VIP and the deadline. Call periodically.
    *
-   * @param here whether the address that traffic comes to is on this host
+   * @param here whether the VIP is on this host
    */
   public void tick(LogStatus status, boolean here) {
     if (leads && wasHandingOn() && !aside.getAsBoolean() && !gate.isClosed()) {
-      show(NodeState.FOLLOWER); // back in service, and nobody took the lead
+      show(
+          NodeState
+              .FOLLOWER); // Maintenance mode ended before another member took over, so start the
+                          // promotion now.
       begin();
     }
     gate.look(status, here);
     advance();
   }
 
-  /** Makes the steps that are due. */
+  /** Starts the writes that are due and performs any state transition whose conditions are met. */
   public void advance() {
     LeaderFeeds sinks = feeds;
     LeaderTerm now = leaderTerm;
@@ -356,7 +377,10 @@ public final class Promotion {
             + " could not be restored on this host.";
   }
 
-  /** They begin with the sinks: a Pound that is never written must not keep them from it. */
+  /**
+   * Returns whether the cluster services are ready, and starts them on the first call. They start
+   * in parallel with the sink writes, so that an unreachable Pound cannot block them.
+   */
   private boolean areServicesReady(LeaderTerm now) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
@@ -367,7 +391,7 @@ public final class Promotion {
     return begun.isDone();
   }
 
-  /** The present term, for its lease; null if there is none. */
+  /** Returns the current leader term, or null if no promotion is active. */
   public @Nullable LeaderTerm leaderTerm() {
     return leaderTerm;
   }

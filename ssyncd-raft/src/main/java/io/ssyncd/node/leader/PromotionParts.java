@@ -4,18 +4,27 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.feed.LeaderFeeds;
 import java.util.concurrent.CompletableFuture;
 
-/** Makes what a promotion needs for a term. */
+/**
+ * Creates the per-term components that a promotion needs, and transfers leadership if this member
+ * must not lead.
+ */
 public interface PromotionParts {
   /**
-   * The sinks and sources of a term whose OPEN is applied, none of them begun.
+   * Creates the sources and sinks of a term whose OPEN entry is applied, without starting them.
    *
-   * @param of hears of them
+   * @param of the promotion to notify of their progress
    */
   LeaderFeeds feeds(LeaderTerm leaderTerm, Promotion of);
 
-  /** Done when the services beside the table are ready for this node to lead; begins that. */
+  /**
+   * Notifies the cluster services, such as file sets and datasets, of the promotion. The future
+   * completes when they are ready.
+   */
   CompletableFuture<Void> services(LeaderTerm leaderTerm);
 
-  /** A node was elected that is to lead nobody. */
+  /**
+   * Starts a leadership transfer. Called when a witness or a member in maintenance mode wins an
+   * election.
+   */
   void handOn();
 }

@@ -9,8 +9,8 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * The state that a promotion is in, and the steps that it may make from there. Changed on the
- * node's thread; read by any.
+ * Holds the current promotion state and validates its transitions. Only the node thread changes the
+ * state; any thread may read it.
  */
 public final class PromotionState {
   private static final Logger log = LoggerFactory.getLogger(PromotionState.class);
@@ -19,14 +19,14 @@ public final class PromotionState {
   private volatile View view = View.initial();
 
   /**
-   * Where it stands, for readers.
+   * An immutable snapshot of the promotion state.
    *
-   * @param state of the promotion
-   * @param since since when
-   * @param leads whether this node leads
-   * @param electedNanos since when
-   * @param verified whether all sinks were written in this term; stays until the term ends
-   * @param epoch of this term; 0 if not open
+   * @param state the current state
+   * @param since when that state was entered
+   * @param leads whether this member is the Raft leader
+   * @param electedNanos the {@link System#nanoTime} of the election
+   * @param verified whether all sinks were written in this term; stays true until the term ends
+   * @param epoch the leader's epoch; 0 until its OPEN entry is applied
    */
   public record View(
       NodeState state,
@@ -43,7 +43,7 @@ public final class PromotionState {
   }
 
   /**
-   * @param changed called on the node's thread when anything that is shown has changed
+   * @param changed called on the node thread whenever a new {@link View} is published
    */
   PromotionState(Runnable changed) {
     this.changed = changed;
@@ -58,9 +58,9 @@ public final class PromotionState {
   }
 
   /**
-   * Makes a step.
+   * Changes the state and logs the reason.
    *
-   * @throws IllegalStateException if there is no such step
+   * @throws IllegalStateException if the transition is not allowed
    */
   void to(NodeState next, String why, Facts facts) {
     NodeState before = now();
@@ -68,14 +68,15 @@ public final class PromotionState {
       throw new IllegalStateException(
           "invalid promotion state change from " + before + " to " + next);
     }
-    // These steps follow or precede another line at once, and tell an operator nothing new.
+    // These transitions are logged at debug level, because an adjacent log line already informs the
+    // operator.
     boolean minor =
         next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
     log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
     show(next, facts);
   }
 
-  /** Shows a state that was not come to by a step: the same one, of which something else is new. */
+  /** Publishes a new snapshot of the state without validating or logging a transition. */
   void show(NodeState next, Facts facts) {
     LeaderTerm leaderTerm = facts.leaderTerm();
     view =
@@ -90,11 +91,11 @@ public final class PromotionState {
   }
 
   /**
-   * What is shown beside the state.
+   * The leadership details that are published with the promotion state.
    *
-   * @param leads whether this node leads
-   * @param leaderTerm the present one; null if there is none
-   * @param verified whether all its sinks were written
+   * @param leads whether this member is the Raft leader
+   * @param leaderTerm the current leader term; null if there is none
+   * @param verified whether all sinks were written in that term
    */
   record Facts(boolean leads, @Nullable LeaderTerm leaderTerm, boolean verified) {}
 

@@ -28,27 +28,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a balancer does that serves while no majority is in reach, where it is known by the address
- * or by keepalived that traffic comes to it. Traffic that comes to it finds what this node knew
- * last, also when a Pound could not be written at first, or is started anew. What its Pound and its
- * kernel learn meanwhile, which nobody commits, is brought to the cluster when a majority is back:
- * the node asks for leadership if traffic still comes to it, and merges what it learned as every
- * leader does: the newer record wins. Until then no other is ready. One that has the address while
- * the cluster holds nothing served alone as well: before there was a cluster. See
- * docs/internals/design/leadership.md.
+ * Handles a balancer that holds the VIP while there is no quorum. It restores records from the
+ * local replica, also after a failed write or a Pound restart. When the quorum returns and the VIP
+ * is still here, the member requests leadership to replicate the sessions created meanwhile; the
+ * newer record wins. No other member reports itself as ready until then.
  *
- * <p>On the node's thread, but for what is only asked.
+ * <p>A member that holds the VIP while the cluster is still empty is treated the same way. See
+ * docs/internals/design/leadership.md. Confined to the node thread, except for the queries.
  */
 public final class QuorumLossRecovery {
   private static final Set<Kind> ALL = EnumSet.allOf(Kind.class);
 
-  /** A majority that is missing for less is an election, or a word that came late. */
+  /**
+   * A quorum loss that is shorter than this many election timeouts is treated as a normal election
+   * or network delay.
+   */
   private static final int ELECTIONS = 4;
 
-  /** Afterwards an operator has to look. */
+  /**
+   * How long the member keeps requesting leadership after the quorum returns. It then logs an error
+   * and gives up.
+   */
   private static final Duration GIVE_UP = Duration.ofMinutes(2);
 
-  /** The longest pause between two tries to write what is known: traffic comes here meanwhile. */
+  /**
+   * The maximum backoff between attempts to restore the local replica, during which clients are
+   * already arriving.
+   */
   private static final Duration MOST_PAUSE = Duration.ofSeconds(15);
 
   private static final Logger log = LoggerFactory.getLogger(QuorumLossRecovery.class);
@@ -67,10 +73,16 @@ public final class QuorumLossRecovery {
   private final ClusterContents contents;
   private final Members members;
 
-  /** Whether it served before the cluster held anything; over once this node has led. */
+  /**
+   * Whether this member served clients while the cluster had no records. Reset once the member
+   * leads.
+   */
   private boolean first;
 
-  /** Whether that may still turn out: said once, for what it learns later it tells as it leads. */
+  /**
+   * Whether this member may still turn out to have clients from before the cluster existed. Never
+   * becomes true again once reset.
+   */
   private boolean mayBeFirst = true;
 
   private @Nullable Long aloneSince;
@@ -87,11 +99,9 @@ public final class QuorumLossRecovery {
   private volatile @Nullable Warning warning;
 
   /**
-   * Has not served.
-   *
-   * @param feeds those of this host
-   * @param write writes what this node holds
-   * @param contents what this node knows of the cluster's table
+   * @param feeds this host's replicated farms and record kinds
+   * @param write writes the local replica to Pound and the kernel
+   * @param contents tells whether the cluster holds any records
    */
   public QuorumLossRecovery(
       NodeConfig config,
@@ -124,16 +134,17 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Whether this node served alone and may know what the cluster does not. Nobody waits for one
-   * that would hand leadership back at once, as its Pound is deaf or dead.
+   * Returns whether this member served without a quorum and may have unreplicated sessions. Returns
+   * false if the current leader is better prepared, because this member would hand leadership
+   * straight back.
    */
   public boolean hasUncommittedChanges() {
     return served && !ledByBetter;
   }
 
   /**
-   * Looks whether traffic comes here and the cluster holds nothing: then this host alone knows its
-   * clients. To be called before anybody is told how this node stands.
+   * Detects that this member holds the VIP while the cluster is empty, so that only this host knows
+   * its clients' sessions. Call before the member's status is first published.
    */
   public void lookWhetherFirst() {
     if (!served && mayBeFirst && vip.get().holds() && contents.isNothing()) {
@@ -146,12 +157,12 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * To be called some times a second.
+   * Advances the recovery. Call several times a second.
    *
-   * @param ledByBetter whether another member leads that hears more Pounds than this one
-   * @param wrote whether this node's sinks hold what it knows
-   * @param committed done when all that the sources have said by now is committed; asked while they
-   *     speak
+   * @param ledByBetter whether another member leads and would lose fewer sessions than this one
+   * @param wrote whether the local replica has been written to Pound and the kernel
+   * @param committed supplies a future that completes when all changes ingested so far are
+   *     committed
    */
   public void tick(
       LogStatus status,
@@ -218,7 +229,9 @@ public final class QuorumLossRecovery {
 
   private void serves() {
     served = true;
-    first = false; // what it learns by now is news to the cluster, whatever that holds
+    first =
+        false; // Sessions created from now on are unreplicated, even if the cluster already holds
+               // records.
     warning =
         WarningCatalogue.SERVED_ALONE.with(
             "This member is serving clients without a quorum. New sessions will be replicated when"
@@ -228,7 +241,10 @@ public final class QuorumLossRecovery {
             + " quorum returns.");
   }
 
-  /** A source begins with all that its process holds; one that has just begun has not said it. */
+  /**
+   * Returns whether this leader has committed its local sessions. Waits two election timeouts after
+   * ingest starts, so that the sources can report their existing records first.
+   */
   private boolean isMerged(
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
     boolean ingests = view.state() == NodeState.INGESTING;
@@ -268,7 +284,8 @@ public final class QuorumLossRecovery {
         && contents.isKnown()
         && isLedByAnother(status)
         && backFor >= linger.toNanos()) {
-      // Two that were apart may both hold the address; one of them has let go of it by now.
+      // After a partition, two hosts may hold the VIP. The delay above has given keepalived time to
+      // resolve that.
       warning =
           WarningCatalogue.SERVED_ALONE.with(
               "This member served clients without a quorum. It is requesting leadership to"
@@ -294,8 +311,8 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * One after another, and none that has what it is to have: each write asks its Pound for all that
-   * it holds, which is no small thing for one that serves.
+   * Writes only the sinks that need a write, because each write makes a serving Pound dump all its
+   * sessions.
    */
   private void writeWhatIsLacking() {
     List<LocalFeed> lacking =

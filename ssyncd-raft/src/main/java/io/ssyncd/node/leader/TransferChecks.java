@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether a planned handover should start. Thread-safe.
  *
- * @param own this member's readiness, which is newer than its notice
+ * @param own this member's readiness, which is newer than its published status message
  * @param hasClients whether clients are known to use this host now
  * @param vipFollowsLeader whether the handover would move clients to the target
  */
@@ -32,7 +32,10 @@ public record TransferChecks(
     BooleanSupplier hasClients,
     boolean vipFollowsLeader) {
 
-  /** See {@link io.ssyncd.node.SyncNode#checkTransfer}. */
+  /**
+   * Decides whether a handover to the member should proceed, wait or be refused; see {@link
+   * io.ssyncd.node.SyncNode#checkTransfer}.
+   */
   public TransferCheck check(@Nullable String member) {
     String name = member == null ? successors.best().orElse(null) : member;
     Optional<Known> target =
@@ -41,7 +44,8 @@ public record TransferChecks(
             .filter(known -> !known.member().witness() && !readiness(known).isOutOfService());
     Optional<Known> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
-    // The transfer itself explains an impossible target. Without a leader nothing can get worse.
+    // Proceed if the target is invalid, because the transfer reports that error itself. Without a
+    // leader, a handover cannot do harm.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
@@ -49,7 +53,8 @@ public record TransferChecks(
     MemberReadiness leaders = readiness(leader.get());
     boolean clientsAreThere =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
-    // If clients do not follow the leader, leadership has to go where they are.
+    // Refuse a less ready target, unless it already has the clients and they would not follow the
+    // leader.
     if (Ranking.isWorseTarget(its, leaders) && (vipFollowsLeader || !clientsAreThere)) {
       return new TransferCheck(
           name,
@@ -61,7 +66,8 @@ public record TransferChecks(
               + its.describe()
               + ")");
     }
-    // Waiting helps neither clients that are already on the target nor those of a broken leader.
+    // Do not wait for the target to catch up if it already has the clients or the leader has an
+    // outage.
     boolean urgent = clientsAreThere || Ranking.servesMore(its, leaders);
     boolean catchingUp =
         its.problems().values().stream()
@@ -72,8 +78,9 @@ public record TransferChecks(
   }
 
   /**
-   * If the handover moves clients, an absent proxy is an outage even where it is deliberate.
-   * Otherwise a 1.0.0 member's absent proxy may be one that starts on promotion.
+   * Returns a member's readiness as a handover target. If the VIP follows the leader, a stopped
+   * proxy always counts as an outage. Otherwise a 1.0.0 member's stopped proxy is assumed to start
+   * on promotion.
    */
   private MemberReadiness readiness(Known known) {
     MemberReadiness readiness =

@@ -10,12 +10,15 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Delays an operator's leadership transfer until a member that served without the cluster has
- * committed its sessions. That member would otherwise take leadership back to commit them, see
+ * Delays an operator's leadership transfer until a member that served without a quorum has
+ * committed its sessions. That member would otherwise take leadership back to commit them; see
  * {@link QuorumLossRecovery}. Thread-safe.
  */
 public final class TransferDelay {
-  /** The commit takes about three seconds, and {@code ssyncdctl switch} waits for ten in all. */
+  /**
+   * The maximum delay of a transfer. Committing the sessions takes about 3 s, and {@code ssyncdctl
+   * switch} times out after 10 s.
+   */
   private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
   private static final Duration POLL = Duration.ofMillis(50);
@@ -27,7 +30,8 @@ public final class TransferDelay {
   private final BooleanSupplier hasUncommittedSessions;
 
   /**
-   * @param hasUncommittedSessions whether this member served without the cluster; any thread
+   * @param hasUncommittedSessions whether this member served without a quorum; may be called on any
+   *     thread
    */
   public TransferDelay(
       String self,

@@ -29,20 +29,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Transfers leadership: at an operator's request, from any thread; and on the node's thread away
- * from a witness, a member that is out of service or a leader that is not ready, and to the member
- * that holds the VIP.
+ * Starts leadership transfers (Ongaro's dissertation, section 3.10). An operator can request one
+ * from any thread. The node thread automatically moves leadership away from a witness, a member in
+ * maintenance mode or a leader that is not ready, and towards the VIP holder.
  */
 public final class Transfers {
   private static final Logger log = LoggerFactory.getLogger(Transfers.class);
 
   /**
-   * The address of a dead leader's host moves while another one is elected, so the first try often
-   * comes to nothing, and sessions are not kept until the second.
+   * The first retry comes soon, because the first request for leadership often fails during an
+   * election, and sessions are not replicated until one succeeds.
    */
   private static final Duration FIRST_ASK_PAUSE = Duration.ofMillis(250);
 
-  /** So long after the start a Pound that is not heard yet may just not have been asked. */
+  /** For this long after startup, a disconnected Pound may simply not have been contacted yet. */
   private static final Duration FIRST_LINK = Duration.ofSeconds(3);
 
   private final NodeTuning tuning;
@@ -50,8 +50,8 @@ public final class Transfers {
   private final boolean draws;
 
   /**
-   * For how long another member has to hold the address, and this one has to be done with its
-   * write, before leadership is handed to it.
+   * How long another member must hold the VIP, after this leader has finished its writes, before
+   * leadership moves to that member.
    */
   private final Duration holdDown;
 
@@ -102,14 +102,14 @@ public final class Transfers {
     return deafWarning;
   }
 
-  /** Whether another member could serve what this host cannot, and all else. */
+  /** Returns whether another member could serve everything that this host serves, and more. */
   public boolean isOutdone() {
     return outdone;
   }
 
   /**
-   * The member that this node would hand leadership on to at once, because it hears more; null if
-   * it would keep it.
+   * Returns the better-prepared member to which this member would hand over leadership, or null if
+   * it would stay leader.
    */
   public @Nullable String better() {
     return better;
@@ -121,15 +121,18 @@ public final class Transfers {
         && (handingOn || notBefore - System.nanoTime() <= Readiness.MAX_DELAY.toNanos());
   }
 
-  /** To that member, or to the best one. From any thread. */
+  /**
+   * Transfers leadership to the named member, or to the best successor if the name is null.
+   * Thread-safe.
+   */
   public CompletableFuture<Void> to(@Nullable String member) {
     if (member == null) {
       Optional<String> best = successors.best();
       if (best.isEmpty()) {
         return refused("no other member that could become leader is reachable");
       }
-      // If the VIP follows the leader, a member that serves less would hand leadership back after
-      // an outage. Otherwise its proxy may be one that starts on promotion.
+      // If the VIP follows the leader, refuse a successor that serves less, because it would cause
+      // an outage and hand leadership back. Otherwise its proxy may start on promotion.
       MemberReadiness its = members.find(best.get()).map(Members.Known::readiness).orElse(own);
       if (draws && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
         return refused(best.get() + " cannot serve clients (" + its.describe() + ")");
@@ -160,9 +163,10 @@ public final class Transfers {
   }
 
   /**
-   * Of a node that is to lead nobody: a witness, or one that is out of service.
+   * Moves leadership away from a witness or a member in maintenance mode, or warns if there is no
+   * successor.
    *
-   * @param leads whether it was elected all the same
+   * @param leads whether this member is currently the leader
    */
   public void tickAside(boolean leads) {
     if (!leads) {
@@ -195,9 +199,9 @@ public final class Transfers {
   }
 
   /**
-   * Leadership follows traffic.
+   * Transfers leadership to the VIP holder after the hold-down time.
    *
-   * @param away whether this node leads, is done with its sinks, and traffic does not come here
+   * @param away whether this member leads and has finished its writes, but does not hold the VIP
    */
   public void tickVip(boolean away, MemberReadiness readiness) {
     if (!away) {
@@ -277,8 +281,8 @@ public final class Transfers {
   }
 
   /**
-   * Asks whoever leads to let this node lead; not while leadership is being handed on, nor again
-   * before the pause is over, or one that begins short and doubles while it comes to nothing.
+   * Requests a leadership transfer to this member, unless a transfer is running or the delay after
+   * the last attempt has not passed. Failed requests back off exponentially.
    */
   void ask(String self, String why, Duration pause) {
     if (!handingOn && System.nanoTime() - notBefore >= 0) {

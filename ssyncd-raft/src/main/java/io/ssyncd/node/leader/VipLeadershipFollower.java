@@ -9,8 +9,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Leadership follows the address: this node asks for it while the address is here, and not each
- * time that it flaps. On the node's thread, but for what is only asked.
+ * Requests leadership while this host holds the VIP, with a hold-down against a flapping VIP.
+ * Confined to the node thread, except for the getters.
  */
 public final class VipLeadershipFollower {
   private final boolean follows;
@@ -34,15 +34,16 @@ public final class VipLeadershipFollower {
     return warning;
   }
 
-  /** How often the address came to this host or left it. */
+  /** Returns how often the VIP has arrived at or left this host. */
   public long moves() {
     return moves;
   }
 
   /**
-   * To be called some times a second, and when the address has moved.
+   * Requests leadership if the VIP has stayed here long enough. Call several times a second, and
+   * when the VIP moves.
    *
-   * @param holds whether the address is known to be here
+   * @param holds whether the VIP is known to be on this host
    */
   public void tick(LogStatus status, boolean holds) {
     long now = System.nanoTime();

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The end of a node, in the order that loses nothing: its sources fall silent, what they have said
- * is committed, the log is left, and then its parts are closed. Each step waits, but not for ever.
+ * Shuts a member down without losing changes: stops ingest, waits for pending changes to commit,
+ * hands over the VIP, and closes the components. Every step has a timeout.
  */
 public final class NodeEnd {
   private static final Duration LEAVE = Duration.ofSeconds(1);
@@ -35,7 +35,7 @@ public final class NodeEnd {
     this.parts = parts;
   }
 
-  /** Silences the sources and waits until what they have said is committed. */
+  /** Stops ingest, waits briefly for the queued changes to commit, and ends the leader term. */
   public void quiet() {
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = parts.threads.node();
@@ -75,7 +75,8 @@ public final class NodeEnd {
     }
     CompletableFuture<Void> transfer =
         leads() ? parts.raft.transfer(successor.get()) : CompletableFuture.completedFuture(null);
-    // Leadership is here after the transfer if that failed, or if the successor handed it back.
+    // If this member still leads after the transfer, the transfer failed or the successor handed
+    // leadership back.
     BooleanSupplier failed =
         () -> (transfer.isDone() && leads()) || parts.successors.best().isEmpty();
     Duration timeout = Collections.min(List.of(HAND_OVER, parts.track.holdLimit()));
@@ -87,7 +88,9 @@ public final class NodeEnd {
     }
   }
 
-  /** Returns whether the condition became true in time. It is evaluated on the watch thread. */
+  /**
+   * Polls the condition on the watch thread and returns whether it became true before the timeout.
+   */
   private boolean poll(BooleanSupplier condition, Duration timeout) {
     CompletableFuture<Void> met = new CompletableFuture<>();
     Runnable check =
@@ -104,7 +107,7 @@ public final class NodeEnd {
     return parts.raft.status().role() == Role.LEADER;
   }
 
-  /** Closes everything but the log. */
+  /** Closes all components except the Raft log. */
   public void end() {
     parts.proposer.close();
     parts.writes.close();
@@ -136,7 +139,10 @@ public final class NodeEnd {
     }
   }
 
-  /** On the thread that writes the file: it may be at it, and may hang. */
+  /**
+   * Writes the track file's final value. Uses the file's own thread, which may be in the middle of
+   * a write or blocked on the disk.
+   */
   private void tellKeepalived() {
     CompletableFuture<Void> told = new CompletableFuture<>();
     parts

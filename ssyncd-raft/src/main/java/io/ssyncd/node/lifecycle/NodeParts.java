@@ -74,11 +74,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The parts of a node, put together. {@link NodeTicks} keeps them going, {@link NodeEnd} takes them
- * apart.
+ * Creates and wires together all components of a member. {@link NodeTicks} drives them, and {@link
+ * NodeEnd} shuts them down.
  */
 public final class NodeParts {
-  /** A majority that is away for longer than so many election timeouts was lost. */
+  /**
+   * Listeners are told that the quorum is lost after it has been missing for this many election
+   * timeouts.
+   */
   private static final int ELECTIONS_WITHOUT_QUORUM = 4;
 
   final NodeConfig config;
@@ -133,10 +136,10 @@ public final class NodeParts {
   public final NodeTicks ticks;
 
   /**
-   * Who is told of the node, and what is shown beside it.
+   * The listeners and status contributors that the embedding program registered.
    *
-   * @param listeners hear of changes
-   * @param beside has warnings and queues of its own
+   * @param listeners notified of state changes
+   * @param beside components that add warnings and queues to the status
    */
   public record Audience(List<NodeChange.Listener> listeners, List<StatusPart> beside) {}
 
@@ -355,7 +358,9 @@ public final class NodeParts {
     this.ticks = new NodeTicks(this);
   }
 
-  /** See {@link io.ssyncd.node.SyncNode#exchange}. From any thread. */
+  /**
+   * Applies a reloaded configuration; see {@link io.ssyncd.node.SyncNode#exchange}. Thread-safe.
+   */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> again) {
     named = next.log();
     limits.exchange(next.limits());
@@ -371,12 +376,16 @@ public final class NodeParts {
             });
   }
 
-  /** Unless leadership follows it, the address comes to the leader, as far as this node knows. */
+  /**
+   * Returns whether the VIP is assumed to follow the leader, which is the case unless leadership is
+   * configured to follow the VIP.
+   */
   private static boolean addressFollows(NodeConfig config) {
     return !config.promotion().following().leadership();
   }
 
-  // ---- what a part tells of one that is made after it ----
+  // The following callbacks break construction cycles by forwarding to components that are created
+  // later.
 
   private Readiness vipReadiness() {
     return traffic.readiness(track.writtenValue()).worse(track.readiness());
@@ -398,12 +407,15 @@ public final class NodeParts {
     track.lastKnownWritten();
   }
 
-  /** What followers wrote has other ages than it seemed. */
+  /**
+   * Makes standby sync compare all records again, because a new clock offset changes their local
+   * timestamps.
+   */
   private void recordsMoved() {
     followerWrites.restored(table.appliedIndex());
   }
 
-  /** That the log has other members than the configuration names; null if it has the same. */
+  /** Returns a warning if the Raft membership differs from the configured members, or null. */
   @Nullable Warning membersDiffer() {
     return MemberDifferences.warning(named, raft.members()).orElse(null);
   }
@@ -424,7 +436,10 @@ public final class NodeParts {
         traffic.malformed());
   }
 
-  /** Feeds come and go while this node leads. */
+  /**
+   * Updates the forwarding queues and the leader's state when the replication of a farm or record
+   * kind starts or stops.
+   */
   private final class FeedNews implements Feeds.Listener {
     @Override
     public void opened(LocalFeed feed) {

@@ -3,17 +3,16 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.node.base.NodeLoop;
 
 /**
- * The threads of a node, each with the member's name. Each feed has one beside them, that writes
- * its sink.
+ * The threads of a member. Each replicated farm or record kind has an additional writer thread.
  *
- * <p>A disk may hang, and then a thread that writes to it does nothing else: so each of the files
- * has one of its own, and the one that looks where the address is has no file.
+ * <p>Because a disk can hang, each file has its own thread, and the thread that polls the VIP
+ * writes no file.
  *
- * @param node owns all state
- * @param ingest brings changes to the log
- * @param watch asks the operating system, above all where the address is
- * @param track writes keepalived's file
- * @param keep writes down how fresh the table is
+ * @param node owns the promotion and replication state
+ * @param ingest batches changes and proposes them to the Raft log
+ * @param watch polls the operating system, mainly for the VIP
+ * @param track writes keepalived's track file
+ * @param keep saves when the replica was last up to date
  */
 record NodeThreads(NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop track, NodeLoop keep)
     implements AutoCloseable {
@@ -27,7 +26,7 @@ record NodeThreads(NodeLoop node, NodeLoop ingest, NodeLoop watch, NodeLoop trac
         new NodeLoop("ssyncd-keep-" + member));
   }
 
-  /** None of them begins anything more; does not wait for what they are at. */
+  /** Shuts down all threads without waiting for their running tasks. */
   @Override
   public void close() {
     node.close();

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the parts of a node going: what is done again and again, and what follows at once when the
- * log, the table or the address has news.
+ * Drives a member's components: runs their periodic tasks, and dispatches events from the Raft log,
+ * the replicated state and the VIP monitor.
  */
 public final class NodeTicks {
   private static final Duration RETRY_REFUSED = Duration.ofSeconds(30);
@@ -45,7 +45,10 @@ public final class NodeTicks {
     this.parts = parts;
   }
 
-  /** Before the log is started: hears of everything from its first entry on. */
+  /**
+   * Registers the listeners and request handlers. Call before the Raft log starts, so that no entry
+   * is missed.
+   */
   public void begin() {
     parts.table.onApplied(new TableNews(parts.threads.node(), this::tableChanged));
     parts.table.onApplied(parts.clears);
@@ -62,7 +65,9 @@ public final class NodeTicks {
     parts.threads.node().execute(parts.changes::look);
   }
 
-  /** The log is open. */
+  /**
+   * Opens the local endpoints and starts the periodic tasks. Call after the Raft log has started.
+   */
   public void joined() {
     NodeLoop loop = parts.threads.node();
     if (!parts.config.witness()) {
@@ -78,7 +83,10 @@ public final class NodeTicks {
     parts.threads.keep().every(parts.tuning.vipPoll(), parts.freshness::keep);
   }
 
-  /** From the log's thread: what must stop stops at once, the rest follows on the node's. */
+  /**
+   * Handles a Raft role change. Called on the log's thread; aborts fenced writes immediately and
+   * leaves the rest to the node thread.
+   */
   public void roleChanged(Role role, long term) {
     parts.promotion.fence(role, term);
     parts.followerWrites.fence(role);
@@ -107,38 +115,45 @@ public final class NodeTicks {
             });
   }
 
-  /** That the log has halted, and why; null if it has not. From any thread. */
+  /** Returns a warning with the cause if the Raft log has halted, or null. Thread-safe. */
   @Nullable Warning halt() {
     return halt;
   }
 
-  /** For how long the node's thread has made no progress. From any thread, once it is joined. */
+  /**
+   * Returns how long the node thread has made no progress. Thread-safe; meaningful after {@link
+   * #joined}.
+   */
   public Duration stalled() {
     return Duration.ofNanos(System.nanoTime() - tickedNanos);
   }
 
-  /** This node was taken out of service, or put back. From any thread. */
+  /**
+   * Re-evaluates leadership and the track file after maintenance mode was turned on or off.
+   * Thread-safe.
+   */
   public void serviceChanged() {
     parts.threads.node().execute(this::trafficMoved);
   }
 
-  // ---- the node's thread ----
-
-  /** The node is about to end: leadership is not asked for any more. */
+  /** Stops this member from requesting leadership, because it is shutting down. */
   void closing() {
     closing = true;
   }
 
-  /** The address came or went. */
+  /** Re-evaluates the member's state and publishes it after the VIP arrived or left. */
   void trafficMoved() {
     tick();
     parts.announcer.publish();
   }
 
-  /** The promotion made a step. */
+  /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void stateChanged() {
     if (parts.promotion.leads()) {
-      ledBy = parts.config.name(); // A short term may fall between two calls of reviewSinks.
+      ledBy =
+          parts.config
+              .name(); // The leader is recorded above, because the periodic check could miss a
+                       // short term.
     }
     parts.changes.look();
     lookAtLeader(parts.raft.status());
@@ -147,7 +162,10 @@ public final class NodeTicks {
     parts.announcer.publish();
   }
 
-  /** By an OPEN, a command or a snapshot. */
+  /**
+   * Rechecks the epoch and the set of replicated farms after an OPEN entry, a command or a snapshot
+   * was applied.
+   */
   private void tableChanged() {
     parts.promotion.tableChanged();
     if (!parts.config.witness()) {
@@ -210,7 +228,10 @@ public final class NodeTicks {
     return leading == null ? new CompletableFuture<>() : leading.committed();
   }
 
-  /** Leads, is done with its sinks as far as that goes, and traffic does not come here. */
+  /**
+   * Returns whether this member leads without holding the VIP, and its promotion has finished or
+   * passed the deadline.
+   */
   private boolean leadsAway() {
     PromotionState.View view = parts.promotion.view();
     long age = System.nanoTime() - view.electedNanos();
@@ -230,7 +251,10 @@ public final class NodeTicks {
       learnMaintenance();
     }
     learnLeadersConfigurations();
-    parts.readiness.update(); // The hold-down relies on notices that are current when sent.
+    parts.readiness
+        .update(); // Publish directly after the update, because the handover hold-down assumes that
+                   // status
+    // messages are current when sent.
     parts.announcer.publish();
     parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
     parts.digests.tick(leads);
@@ -238,7 +262,8 @@ public final class NodeTicks {
   }
 
   /**
-   * What is disabled where the leader collects is to be disabled here too, when this node leads.
+   * Passes the leader's list of enabled and disabled backends to the local endpoints, so that this
+   * member applies it when it becomes leader.
    */
   private void learnMaintenance() {
     SortedMap<String, Bytes> leaders = parts.members.maintenance(parts.raft.status().leader());
@@ -250,7 +275,10 @@ public final class NodeTicks {
     }
   }
 
-  /** Lets each endpoint tell a backend that it alone lacks from one that all members lack. */
+  /**
+   * Passes the leader's configuration digests to the endpoints, so that each can tell whether a
+   * missing backend is missing only on this host.
+   */
   private void learnLeadersConfigurations() {
     String leader = parts.raft.status().leader();
     for (Members.Known known : parts.members.known()) {
@@ -266,7 +294,9 @@ public final class NodeTicks {
     }
   }
 
-  /** Ends what is said of sinks and is true no longer. */
+  /**
+   * Clears write failures that are obsolete, for example because another member has become leader.
+   */
   private void reviewSinks(@Nullable String leader) {
     boolean left = leader != null && !leader.equals(ledBy) && !leader.equals(parts.config.name());
     ledBy = leader == null ? ledBy : leader;
@@ -279,7 +309,7 @@ public final class NodeTicks {
     }
   }
 
-  /** Once each time that it changes; the status says it all the time. */
+  /** Logs membership problems once per change. The status output shows them continuously. */
   private void tellStanding() {
     String now =
         Stream.concat(

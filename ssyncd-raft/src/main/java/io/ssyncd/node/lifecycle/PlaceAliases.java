@@ -5,7 +5,7 @@ import io.ssyncd.node.history.Aliases;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
-/** Records are the same if the process of this host knows them by the same key. */
+/** Treats two records as the same if this host's proxy identifies them by the same key. */
 record PlaceAliases(HostRecords known) implements Aliases {
   @Override
   public SessionKey key(SessionKey key) {

@@ -23,10 +23,16 @@ import org.slf4j.LoggerFactory;
 final class StallWatch {
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
-  /** The shortest stall, 1.5 s. A pause of one second must not move the VIP. */
+  /**
+   * The minimum number of missed heartbeats (1.5 s) that counts as a stall. A pause of one second
+   * must not move the VIP.
+   */
   private static final int MIN_MISSED = 6;
 
-  /** An operator who sets a long election timeout expects long pauses. */
+  /**
+   * A stall must also last this many election timeouts, because a long timeout indicates that long
+   * pauses are expected.
+   */
   private static final int ELECTION_TIMEOUTS = 3;
 
   private static final Logger log = LoggerFactory.getLogger(StallWatch.class);
@@ -106,7 +112,10 @@ final class StallWatch {
     }
   }
 
-  /** A stuck leader serves no farm for long, so a member that serves any farm is better. */
+  /**
+   * Returns whether a member could serve more clients than this stalled leader, which counts as a
+   * total outage.
+   */
   private boolean canServe(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return Ranking.servesMore(member, parts.readiness.own().with(MemberReadiness.DAEMON, stuck));

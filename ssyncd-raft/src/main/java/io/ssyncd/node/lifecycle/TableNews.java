@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Listens for entries that change more than records, OPENs, commands and restores, and brings the
- * news to the node's thread. Called by the thread that applies.
+ * Notifies the node thread when an OPEN entry, an operator command or a snapshot restore has been
+ * applied. Called on the thread that applies log entries.
  */
 final class TableNews implements TableListener {
   private final NodeLoop loop;
@@ -17,7 +17,7 @@ final class TableNews implements TableListener {
   private final AtomicBoolean told = new AtomicBoolean();
 
   /**
-   * @param heard run on the node's thread after one or many such entries
+   * @param heard runs on the node thread after one or more control entries were applied
    */
   TableNews(NodeLoop loop, Runnable heard) {
     this.loop = loop;
@@ -39,7 +39,7 @@ final class TableNews implements TableListener {
     tell();
   }
 
-  /** One task for many entries: a restart replays the whole log. */
+  /** Schedules at most one callback at a time, because a restart replays the whole log. */
   private void tell() {
     if (told.compareAndSet(false, true)) {
       loop.execute(

@@ -1,4 +1,7 @@
-/** A node put together, kept going and ended in order. Internal: no API for programs. */
+/**
+ * Wires up a member's components, drives their periodic work and shuts them down in order. Internal
+ * API. Start with {@link NodeParts}.
+ */
 @NullMarked
 package io.ssyncd.node.lifecycle;
 

@@ -20,24 +20,28 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out of what members told of their marks who of them holds another table than most. */
+/**
+ * Compares the digests that the members reported for one log index, and identifies the members that
+ * differ from the majority.
+ */
 final class DigestComparison {
   private DigestComparison() {}
 
   /**
-   * What a member told.
+   * The digest that one member last reported.
    *
-   * @param first whether it counts where as many have one digest as another: the leader does
+   * @param first whether this member's digest wins a tied vote, which is true for the leader
    */
   record Told(String member, boolean reachable, boolean first, Notice.@Nullable Marked mark) {}
 
   private static final MarkedScopes.Marked NOTHING = new MarkedScopes.Marked(0, "0".repeat(16));
 
   /**
-   * Compares at the highest index that two members in reach have marked, or else at the highest.
-   * Where they differ, what most have is taken for right; among as many, what the leader has.
+   * Compares digests at the highest index that two reachable members have reported, or else at the
+   * highest reported index. The most common digest counts as correct, and the leader's breaks a
+   * tie.
    *
-   * @param least no lower index; 0 for any
+   * @param least the lowest acceptable index; 0 for any
    */
   static DigestReport of(List<Told> told, long least) {
     long index = index(told, least);
@@ -124,13 +128,16 @@ final class DigestComparison {
     return scopes;
   }
 
-  /** Null if it did not tell. A scope that a whole list lacks holds nothing. */
+  /**
+   * Returns a member's digest for a farm, table or map, or null if it was not reported. A complete
+   * report omits only empty ones.
+   */
   private static MarkedScopes.@Nullable Marked of(Told each, Scope scope) {
     Notice.Marked mark = marked(each);
     return mark.scopes().getOrDefault(scope, mark.whole() ? NOTHING : null);
   }
 
-  /** {@code lb1, lb2 against lb3; in http f1}: who differs, and in what. */
+  /** Describes which members differ and where, such as {@code lb1, lb2 versus lb3, in http f1}. */
   static String difference(DigestReport report) {
     Map<String, List<String>> byDigest = new TreeMap<>();
     for (Member member : report.members()) {
@@ -154,13 +161,15 @@ final class DigestComparison {
     return who + (where.isEmpty() ? "" : ", in " + where);
   }
 
-  /** Whether that member holds something else than most. */
+  /** Returns whether the member's digest differs from the majority's. */
   static boolean isOff(DigestReport report, String member) {
     return report.members().stream()
         .anyMatch(each -> each.name().equals(member) && each.result() == Result.DIFFERS);
   }
 
-  /** Whether a member in reach has not applied the mark yet, or not told. */
+  /**
+   * Returns whether a reachable member has not yet reported a digest at or after the given index.
+   */
   static boolean waits(DigestReport report, long least) {
     return report.index() < least
         || report.members().stream().anyMatch(member -> member.result() == Result.BEHIND);

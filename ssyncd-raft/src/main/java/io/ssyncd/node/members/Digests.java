@@ -27,10 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares the members' tables. A mark in the log makes each note its digest at that entry, and
- * tell it in its notice; the leader proposes one now and again while the table changes, and an
- * operator may at any time, through any member. The leader's timer is on the node's thread; all
- * else is thread-safe.
+ * Checks that all members have the same replicated state. A marker entry in the Raft log makes each
+ * member compute its digest at that index and publish it in its status message. The leader proposes
+ * a marker periodically while the state changes, and an operator can request one through any
+ * member. {@link #tick} runs on the node thread; the other methods are thread-safe.
  */
 public final class Digests {
   private static final Logger log = LoggerFactory.getLogger(Digests.class);
@@ -46,7 +46,7 @@ public final class Digests {
   private boolean proposing;
 
   /**
-   * @param every how often the leader has the tables compared while they change
+   * @param every how often the leader starts a comparison while the replicated state changes
    */
   public Digests(
       Proposer proposer,
@@ -63,14 +63,15 @@ public final class Digests {
     this.every = every;
   }
 
-  /** What this member tells of its newest mark. */
+  /** Returns this member's digest at the newest marker entry, or null if there is none. */
   public Notice.@Nullable Marked own() {
     List<TableMark> marks = table.marks();
     if (marks.isEmpty()) {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // The mark may have come with a snapshot, or another one since the line above.
+    // Per-farm digests may be unavailable, because the marker came from a snapshot or a newer
+    // marker has just been applied.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table
             .marked()
@@ -81,7 +82,7 @@ public final class Digests {
         newest.index(), newest.digest(), scopes != null, scopes == null ? new TreeMap<>() : scopes);
   }
 
-  /** How the members compare, from what they last told. */
+  /** Returns the comparison of the digests that the members last reported. */
   public DigestReport now() {
     return shown;
   }
@@ -111,7 +112,10 @@ public final class Digests {
         : null;
   }
 
-  /** Proposes a mark when it is time; to be called some times a second. */
+  /**
+   * Updates the comparison and, on the leader, proposes a marker entry when one is due. Call
+   * several times a second.
+   */
   public void tick(boolean leads) {
     DigestReport report = look();
     boolean due = System.nanoTime() - markedNanos >= every.toNanos();
@@ -136,8 +140,8 @@ public final class Digests {
   }
 
   /**
-   * A difference that was seen stays until those who differed were compared again: between two
-   * marks members tell of different ones for a moment.
+   * Updates the comparison. A detected difference is kept until the diverged members are compared
+   * again, because members briefly report different indexes after each marker entry.
    */
   private DigestReport look() {
     DigestReport before = shown;
@@ -168,7 +172,7 @@ public final class Digests {
     return marks.isEmpty() || !marks.get(marks.size() - 1).digest().equals(table.digest());
   }
 
-  /** The index of a new mark. */
+  /** Proposes a marker entry and returns its log index. */
   private CompletableFuture<Long> mark() {
     return proposer
         .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandMost())
@@ -176,10 +180,10 @@ public final class Digests {
   }
 
   /**
-   * Compares now: a new mark, and every member in reach is waited for until it tells of that.
+   * Commits a marker entry and waits for every reachable member to report its digest at that index.
    *
-   * @return the comparison, perhaps without members that did not tell in time; or {@link
-   *     LogUnavailableException} if no mark could be committed
+   * @return the comparison, possibly without members that did not report in time; the future fails
+   *     with {@link LogUnavailableException} if the entry cannot be committed
    */
   public CompletableFuture<DigestReport> compare() {
     long until = System.nanoTime() + tuning.commandMost().toNanos();

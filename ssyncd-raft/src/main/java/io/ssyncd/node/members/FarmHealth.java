@@ -9,10 +9,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * A member's problems in the form that release 1.0.0 sends and understands. Every notice carries it
- * beside the {@link MemberReadiness}, so that clusters can be upgraded member by member.
+ * A member's problems in the format of release 1.0.0. Every member status message carries this
+ * format in addition to {@link MemberReadiness}, so that a rolling upgrade works.
  *
- * @param problems by farm. Other subjects have a slash in their names, which no farm has.
+ * @param problems the problems by farm name; other subjects contain a slash, which no farm name
+ *     does
  */
 public record FarmHealth(SortedMap<String, Problem> problems) {
 
@@ -21,18 +22,21 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   private static final String OTHER_PREFIX = "/";
   private static final String FARM_PREFIX = "http ";
 
-  /** No problems. */
+  /** The health of a member without problems. */
   public static final FarmHealth GOOD = new FarmHealth(Collections.emptySortedMap());
 
   public FarmHealth {
     problems = Collections.unmodifiableSortedMap(new TreeMap<>(problems));
   }
 
-  /** The ordinals are sent to other members. */
+  /**
+   * The type of a farm's problem. Do not reorder the constants, because their ordinals are sent to
+   * other members.
+   */
   public enum Problem {
     /** The proxy is not reachable, or the subject is unavailable for another reason. */
     AWAY,
-    /** The proxy accepts sessions, but reports none. */
+    /** The proxy accepts written sessions, but sends no session events. */
     DEAF,
     /** The proxy would refuse replicated sessions. */
     UNPREPARED

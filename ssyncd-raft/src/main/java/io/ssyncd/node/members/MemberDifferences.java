@@ -12,14 +12,19 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Where a configuration file names other members than the log has: the log's count. */
+/**
+ * Compares the members in the configuration file with the Raft membership, which is authoritative.
+ */
 public final class MemberDifferences {
   private MemberDifferences() {}
 
-  /** A warning that names each difference; empty if there is none. */
+  /** Returns a warning that lists each difference in membership, or empty if there is none. */
   public static Optional<Warning> warning(LogConfig config, List<LogMember> members) {
     if (config.pairing().isPresent()) {
-      return Optional.empty(); // there is no file, and whoever comes is news
+      return Optional
+          .empty(); // Pair mode has no configured member list, so the comparison below applies only
+                    // to
+      // configuration files.
     }
     SortedMap<String, LogMember> real = new TreeMap<>();
     members.forEach(member -> real.put(member.name(), member));

@@ -20,12 +20,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an operator should know of the members.
+ * Builds the warnings about cluster members, such as unreachable, lagging or not ready.
  *
- * @param self this node's name
- * @param clockLimit beyond it a member's clock is warned of
- * @param failure why a member does not answer; null if that is not known
- * @param told the members with what they told
+ * @param self this member's name
+ * @param clockLimit the clock offset above which a warning is raised
+ * @param failure returns why a member is unreachable, or null if unknown
+ * @param told the members with their latest status messages
  */
 record MemberWarnings(
     String self,
@@ -81,7 +81,10 @@ record MemberWarnings(
     return all;
   }
 
-  /** Members of 1.0.0 raise only the warnings that they raised in that release. */
+  /**
+   * Adds a warning for each readiness problem of a member. Skips 1.0.0 members, which do not report
+   * readiness.
+   */
   private static void notReady(NodeStatus.MemberStatus member, List<Warning> to) {
     MemberReadiness readiness = member.readiness();
     if (readiness == null || !readiness.reported()) {
@@ -123,7 +126,10 @@ record MemberWarnings(
             each -> each.name().equals(known.member().name()) && "leader".equals(each.role()));
   }
 
-  /** Of this node itself its feeds tell more. */
+  /**
+   * Warns about other members whose Pound would refuse sessions. The local endpoints report this
+   * member's own problems in more detail.
+   */
   private Stream<Warning> unprepared() {
     return told.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
@@ -151,7 +157,10 @@ record MemberWarnings(
                     WarningField.MEMBER.is(known.member().name())));
   }
 
-  /** What keepalived calls split brain, and what is left where it was killed. */
+  /**
+   * Warns if several hosts hold the VIP, which happens after a VRRP split brain or when keepalived
+   * was killed.
+   */
   private Optional<Warning> vipTwice() {
     List<String> holders =
         told.stream()

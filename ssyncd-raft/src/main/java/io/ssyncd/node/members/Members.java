@@ -28,12 +28,15 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The other members, from what they last told, held against what this node knew to be committed
- * when they can have said it. Lags longer than {@value #SAMPLES} samples are not told apart.
- * Thread-safe.
+ * This member's view of the cluster members, based on their latest status messages. Lag is measured
+ * against the local commit index at the time a message may have been sent, and is capped by a
+ * history of {@value #SAMPLES} samples. Thread-safe.
  */
 public final class Members {
-  /** Beyond these a member is warned of. */
+  /**
+   * A member that lags by more than this many log entries, or by more than {@link #MAX_LAG_MS},
+   * raises a warning.
+   */
   static final long MAX_LAG_ENTRIES = 1_000;
 
   static final long MAX_LAG_MS = 5_000;
@@ -41,8 +44,8 @@ public final class Members {
   private static final int SAMPLES = 128;
 
   /**
-   * A leader that died seems to be in reach for 1.5 s after its last answer; others are elected
-   * before that.
+   * How long a former leader's reachability is distrusted. A crashed leader appears reachable for
+   * 1.5 s, which is longer than an election takes.
    */
   private static final Duration DOUBTED = Duration.ofSeconds(2);
 
@@ -54,10 +57,10 @@ public final class Members {
   private @Nullable String lastLeader;
   private long ledNanos;
 
-  /** What was committed when. */
+  /** The commit index at one point in time. */
   private record Sample(long atNanos, long index) {}
 
-  /** A member with what it told. */
+  /** A Raft member and its latest status message, which is null if none was received. */
   public record Known(LogMember member, @Nullable Notice notice) {
 
     private static final MemberReadiness SILENT =
@@ -93,7 +96,7 @@ public final class Members {
           uptime(now));
     }
 
-    /** The start time is by the member's clock, so the offset of that clock is added. */
+    /** Returns the member's uptime, corrected for its clock offset, or null if unknown. */
     private @Nullable Duration uptime(Instant now) {
       ClockOffset clock = member.clock();
       if (notice == null || clock == null || !member.reachable()) {
@@ -118,7 +121,7 @@ public final class Members {
     this.clockLimit = clockLimit;
   }
 
-  /** Notes how far the log is, and who else leads; to be called some times a second. */
+  /** Records the current commit index and leader. Call several times a second. */
   public synchronized void sample(LogStatus status) {
     if (samples.size() == SAMPLES) {
       samples.removeFirst();
@@ -131,12 +134,15 @@ public final class Members {
     }
   }
 
-  /** Returns whether a member led until a moment ago. It may be dead and still seem reachable. */
+  /**
+   * Returns whether the member was the leader within the last two seconds. Such a member may have
+   * crashed and still appear reachable.
+   */
   synchronized boolean ledRecently(String member) {
     return member.equals(lastLeader) && System.nanoTime() - ledNanos < DOUBTED.toNanos();
   }
 
-  /** All members with their notices. */
+  /** Returns all members, including this one, with their latest status messages. */
   public List<Known> known() {
     return raft.members().stream().map(Known::of).toList();
   }
@@ -150,10 +156,10 @@ public final class Members {
   }
 
   /**
-   * All members for the status.
+   * Returns the status of all members for display.
    *
-   * @param own where this node's promotion stands
-   * @param ownReadiness this member's readiness, which is newer than its notice
+   * @param own this member's promotion state
+   * @param ownReadiness this member's readiness, which is newer than its published status message
    */
   public List<NodeStatus.MemberStatus> status(
       LogStatus status, NodeState own, MemberReadiness ownReadiness) {
@@ -183,8 +189,8 @@ public final class Members {
     for (Known known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
         MemberReadiness its = known.name().equals(self) ? own : withLag(known);
-        // A member that is down has its own warning, so the others need not repeat that. The same
-        // holds if this member is the one that they cannot reach.
+        // Hide other members' connectivity problems if an unreachable member, or this member's own
+        // connectivity problem, already explains them.
         boolean explained = !allReachable || (isCutOff(own) && !known.name().equals(self));
         boolean repeats = explained && isCutOff(its);
         readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
@@ -197,7 +203,9 @@ public final class Members {
     return member.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
   }
 
-  /** A member cannot know that entries reach it late, so the observer adds that. */
+  /**
+   * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
+   */
   private MemberReadiness withLag(Known known) {
     MemberReadiness its = known.readiness();
     Notice notice = known.notice();
@@ -288,7 +296,10 @@ public final class Members {
     return notice == null || !known.member().reachable() ? null : notice.state();
   }
 
-  /** What a member says of its promotion; null if it says nothing. */
+  /**
+   * Returns the promotion state that a member reports, or null if it is unreachable or has not
+   * reported.
+   */
   public @Nullable NodeState state(String member) {
     return known().stream()
         .filter(known -> known.member().name().equals(member))
@@ -298,12 +309,18 @@ public final class Members {
         .orElse(null);
   }
 
-  /** The members that have not said that they read such a form, those out of reach included. */
+  /**
+   * Returns the other members that have not confirmed support for a log entry format, including
+   * those that never reported.
+   */
   List<String> notReading(int form) {
     return names(known -> known.notice() == null || !known.notice().reads().contains(form));
   }
 
-  /** The members whose last word was that of a release that does not read such a form. */
+  /**
+   * Returns the other members whose last status message shows that they do not support a log entry
+   * format.
+   */
   List<String> older(int form) {
     return names(known -> known.notice() != null && !known.notice().reads().contains(form));
   }
@@ -315,7 +332,7 @@ public final class Members {
         .toList();
   }
 
-  /** What operators switched off or on in the processes that the leader collects from, by farm. */
+  /** Returns the leader's encoded list of backends that operators enabled or disabled, by farm. */
   public SortedMap<String, Bytes> maintenance(@Nullable String leader) {
     return known().stream()
         .filter(known -> known.member().name().equals(leader))
@@ -326,7 +343,7 @@ public final class Members {
         .orElseGet(Collections::emptySortedMap);
   }
 
-  /** What the service of that code last told on each of the other members. */
+  /** Returns the latest status message of one cluster service from each other member. */
   public SortedMap<String, Bytes> services(int code) {
     SortedMap<String, Bytes> told = new TreeMap<>();
     for (Known known : known()) {
@@ -338,7 +355,7 @@ public final class Members {
     return told;
   }
 
-  /** All members as {@link ClusterLink} has them. */
+  /** Returns all members in the form that {@link ClusterLink} exposes to cluster services. */
   public List<ClusterLink.Member> linked() {
     return known().stream()
         .map(
@@ -383,7 +400,10 @@ public final class Members {
     return index;
   }
 
-  /** How long ago something was committed that is not applied there. */
+  /**
+   * Returns the age of the oldest committed entry after index {@code applied}, minus the allowed
+   * reporting delay.
+   */
   private synchronized long lagMs(long applied, Duration allowed) {
     long now = System.nanoTime();
     for (Sample sample : samples) {
@@ -394,7 +414,7 @@ public final class Members {
     return 0;
   }
 
-  /** Whether every member is in reach, and as far as the log was when it last spoke. */
+  /** Returns whether every member is reachable and has no replication lag. */
   public static boolean inSync(List<NodeStatus.MemberStatus> members) {
     return members.stream()
         .allMatch(
@@ -409,7 +429,10 @@ public final class Members {
     return answer > voters.size() / 2;
   }
 
-  /** Whether a member in reach served without a majority, and may bring something. */
+  /**
+   * Returns whether another eligible member served clients without a quorum and may have
+   * unreplicated sessions.
+   */
   public boolean anyServedAlone() {
     return known().stream()
         .anyMatch(
@@ -418,7 +441,8 @@ public final class Members {
   }
 
   /**
-   * The balancers that have told nothing since this node began: nobody knows whether they serve.
+   * Returns the other balancers that have sent no status message since this daemon started, and so
+   * may be serving clients unnoticed.
    */
   public List<String> neverHeard() {
     return known().stream()
@@ -428,7 +452,10 @@ public final class Members {
         .toList();
   }
 
-  /** Returns whether a member is another reachable voter that is no witness and is in service. */
+  /**
+   * Returns whether a member is another reachable voter that is neither a witness nor in
+   * maintenance mode.
+   */
   boolean couldLeadInstead(Known known) {
     LogMember member = known.member();
     return !member.name().equals(self)
@@ -438,12 +465,12 @@ public final class Members {
         && !known.readiness().isOutOfService();
   }
 
-  /** Returns whether an operator has taken the member out of service. */
+  /** Returns whether the member last reported that it is in maintenance mode. */
   public boolean isOutOfService(String member) {
     return find(member).filter(known -> known.readiness().isOutOfService()).isPresent();
   }
 
-  /** What an operator should know of the members. */
+  /** Returns the warnings about cluster members, such as unreachable, lagging or not ready. */
   public List<Warning> warnings(List<NodeStatus.MemberStatus> members) {
     return new MemberWarnings(self, clockLimit, raft::failure, known()).of(members);
   }

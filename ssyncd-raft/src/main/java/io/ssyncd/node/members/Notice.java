@@ -14,26 +14,27 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member tells the others about itself, beside the log.
+ * The status that a member publishes to the others outside the Raft log.
  *
- * @param appliedIndex how far its table is
- * @param state where its promotion stands
- * @param holdsVip whether its host holds an address that traffic comes to
- * @param servedAlone whether it served without a majority and may hold what the cluster does not
- *     know
- * @param startedMs when its process started, wall-clock milliseconds since 1970
- * @param health its problems in the form of release 1.0.0
- * @param configurations digests of its farms' configurations, by farm
- * @param purged index of the end of the newest purge of which its files hold nothing any more; 0 if
- *     there was none
- * @param marked what its table was at the newest mark; null before the first
- * @param reads which forms it reads beyond those of the first release, see {@link UpgradeGate}
- * @param maintenance what operators switched off or on in the processes that it collects from, by
- *     farm, see {@link Endpoint#maintenance}
- * @param services what the state machines beside the table tell those of the others, by code
- * @param readiness what a failover to it would cost
- * @param parts the {@linkplain Endpoint#optionalParts optional parts} that its host has
- * @param release the version of its software, such as {@code 1.1.0}; null if it reports none
+ * @param appliedIndex the last applied log index
+ * @param state the promotion state
+ * @param holdsVip whether the host holds the VIP
+ * @param servedAlone whether the member served without a quorum and may have unreplicated sessions
+ * @param startedMs when the daemon started, in Unix milliseconds
+ * @param health the member's problems in the format of release 1.0.0
+ * @param configurations the digest of each farm's configuration
+ * @param purged the last log index of the newest purge whose records are gone from the member's
+ *     disk; 0 if none
+ * @param marked the digest of the replicated state at the newest marker entry; null before the
+ *     first
+ * @param reads the supported log entry formats beyond those of the first release; see {@link
+ *     UpgradeGate}
+ * @param maintenance the backends that operators enabled or disabled, by farm; see {@link
+ *     Endpoint#maintenance}
+ * @param services the status messages of the cluster services, by service code
+ * @param readiness what a failover to the member would cost
+ * @param parts the {@linkplain Endpoint#optionalParts optional parts} that the host has
+ * @param release the software version, such as {@code 1.1.0}; null if not reported
  */
 public record Notice(
     long appliedIndex,
@@ -52,7 +53,9 @@ public record Notice(
     Set<String> parts,
     @Nullable String release) {
 
-  /** Creates the notice of a 1.0.0 member, whose readiness follows from its health. */
+  /**
+   * Creates the status message of a 1.0.0 member, whose readiness is derived from {@code health}.
+   */
   public Notice(
       long appliedIndex,
       NodeState state,
@@ -93,12 +96,13 @@ public record Notice(
   }
 
   /**
-   * A member's table at a mark.
+   * The checksums of a member's replicated state at a marker entry.
    *
-   * @param index the mark's place in the log
-   * @param digest of all that is replicated
-   * @param whole whether {@code scopes} are all that held records
-   * @param scopes counts and digests by farm and table, as far as they are known and fit
+   * @param index the marker's log index
+   * @param digest the digest of the whole state
+   * @param whole whether {@code scopes} lists every non-empty farm, table and map
+   * @param scopes the record count and digest per farm, table or map, as far as they are known and
+   *     fit into the message
    */
   public record Marked(
       long index, String digest, boolean whole, SortedMap<Scope, MarkedScopes.Marked> scopes) {

@@ -19,9 +19,9 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@link Notice} as bytes: a version, then fields of a tag (u8), a length (u16) and a body. Fields
- * that are not known are passed over, those that are missing have their empty value, so that
- * releases understand each other. Big-endian; names in UTF-8.
+ * Encodes and decodes a {@link Notice}: a version byte, then fields of a tag (u8), a length (u16)
+ * and a body. Unknown fields are skipped and missing ones get empty values, so different releases
+ * are compatible. Numbers are big-endian and names are UTF-8.
  */
 public final class NoticeCodec {
   private static final byte VERSION = 1;
@@ -36,37 +36,47 @@ public final class NoticeCodec {
   private static final int PURGED = 10;
 
   /**
-   * Tag 5 is that of a release whose digests counted lines that say nothing of sessions: members of
-   * the two are not held against each other.
+   * The tag of a farm's configuration digest. An older release used tag 5 for an incompatible
+   * digest, which must not be compared with this one.
    */
   private static final int CONFIGURATION = 11;
 
-  /** A byte for each form. */
+  /** The tag of the field that lists the supported log entry formats, one byte each. */
   private static final int READS = 12;
 
   private static final int MAINTENANCE = 13;
   private static final int SERVICE = 14;
 
-  /** See {@link ReadinessCodec}. Members of release 1.0.0 neither send nor read it. */
+  /**
+   * The tag of the field that {@link ReadinessCodec} encodes. Release 1.0.0 neither sends nor reads
+   * it.
+   */
   private static final int READINESS = 15;
 
-  /** One field for each optional part. Members of release 1.0.0 neither send nor read it. */
+  /**
+   * The tag of a field that names one optional part of the host's setup. Release 1.0.0 neither
+   * sends nor reads it.
+   */
   private static final int PART = 16;
 
-  /** The software version. Members of release 1.0.0 neither send nor read it. */
+  /** The tag of the software version field. Release 1.0.0 neither sends nor reads it. */
   private static final int RELEASE = 17;
 
-  /** What scopes of a mark may take; the rest is left to the farms. */
+  /**
+   * The maximum total size of the per-farm state digests, which leaves space for the configuration
+   * digests.
+   */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 
-  /** The part of a digest that counts. */
+  /** Configuration digests are truncated to this many characters. */
   private static final int MAX_DIGEST = 64;
 
   private NoticeCodec() {}
 
   /**
-   * At most {@link ReplicatedLog#MAX_NOTICE_BYTES}; farms that do not fit are left out, those that
-   * are silent last: leadership goes by them.
+   * Encodes a status message in at most {@link ReplicatedLog#MAX_NOTICE_BYTES}, omitting fields
+   * that do not fit. Farm problems are written before other per-farm fields, because the choice of
+   * leader depends on them.
    */
   public static byte[] encode(Notice notice) {
     ByteBuffer to = ByteBuffer.allocate(ReplicatedLog.MAX_NOTICE_BYTES);
@@ -113,7 +123,7 @@ public final class NoticeCodec {
     return bytes;
   }
 
-  /** A field of a farm, if there is room for it. */
+  /** Writes a field with a name and a payload, or nothing if it does not fit. */
   private static void named(ByteBuffer to, int tag, String farm, byte[] what) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     int length = 1 + name.length + what.length;
@@ -169,7 +179,10 @@ public final class NoticeCodec {
     return to.put((byte) tag).putShort((short) length);
   }
 
-  /** The notice, or null if the bytes are none: of another version, or damaged. */
+  /**
+   * Decodes a status message. Returns null if the bytes are missing, malformed or of another
+   * version.
+   */
   public static @Nullable Notice decode(byte @Nullable [] bytes) {
     if (bytes == null || bytes.length == 0 || bytes[0] != VERSION) {
       return null;
@@ -233,7 +246,7 @@ public final class NoticeCodec {
         case PART -> parts.add(name(body));
         case RELEASE -> release = name(body);
         default -> {
-          // A newer release says more than this one knows.
+          // Skip unknown fields, which a newer release may send.
         }
       }
     }
@@ -259,7 +272,7 @@ public final class NoticeCodec {
         release);
   }
 
-  /** A scope of a kind that this release does not know is passed over. */
+  /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */
   private static void markedScope(ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
     var marked = new MarkedScopes.Marked(body.getLong(), digest(body.getLong()));
@@ -270,7 +283,7 @@ public final class NoticeCodec {
     }
   }
 
-  /** A state that this release does not know is taken for the first one. */
+  /** Parses a promotion state, treating an unknown name as FOLLOWER. */
   private static NodeState state(String name) {
     for (NodeState state : NodeState.values()) {
       if (state.name().equals(name)) {
@@ -280,13 +293,15 @@ public final class NoticeCodec {
     return NodeState.FOLLOWER;
   }
 
-  /** A reason that this release does not know is taken for the one that passes. */
+  /** Decodes a farm problem, treating an unknown code as an unreachable proxy. */
   private static FarmHealth.Problem problem(byte ordinal) {
     FarmHealth.Problem[] known = FarmHealth.Problem.values();
     return ordinal >= 0 && ordinal < known.length ? known[ordinal] : FarmHealth.Problem.AWAY;
   }
 
-  /** The farm that a field is of; what remains is about it. */
+  /**
+   * Reads the length-prefixed name at the start of a field, and leaves the buffer at the payload.
+   */
   private static String name(ByteBuffer body) {
     int length = body.get() & 0xff;
     String name = text(body.slice(body.position(), length));

@@ -15,16 +15,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Encodes the readiness field of a notice. For each subject it holds the name (u8 length, UTF-8),
- * the impact (u8) and, unless the subject is ready, a deliberate flag (u8), the backlog (u32), the
- * estimate in milliseconds (u32) and the reason (u8 length, UTF-8). Big-endian.
+ * Encodes the readiness field of a member status message. Each subject has a name (u8 length,
+ * UTF-8) and an impact (u8). A subject that is not ready adds a deliberate flag (u8), the backlog
+ * (u32), the estimate in milliseconds (u32) and the reason (u8 length, UTF-8). Big-endian.
  */
 final class ReadinessCodec {
 
-  /** The share of a notice that readiness may take. */
+  /** The maximum size of the readiness field within a member status message. */
   static final int MAX_BYTES = 3 * 1024;
 
-  /** Stands for the subjects that did not fit, if any of them has a problem. */
+  /** The name of a summary entry that replaces the problems which did not fit into the message. */
   static final String OVERFLOW = "other subjects";
 
   private static final int MAX_TEXT_BYTES = 255;
@@ -78,7 +78,7 @@ final class ReadinessCodec {
     return (int) Math.max(0, Math.min(value, Integer.MAX_VALUE));
   }
 
-  /** A long text is cut between two characters. */
+  /** Writes length-prefixed UTF-8 text, truncating it at a character boundary if necessary. */
   private static void putText(ByteBuffer to, String text) {
     ByteBuffer bytes = ByteBuffer.allocate(MAX_TEXT_BYTES);
     StandardCharsets.UTF_8

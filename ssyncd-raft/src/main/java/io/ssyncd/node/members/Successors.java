@@ -21,10 +21,8 @@ public final class Successors {
   private final ToLongFunction<String> serviceLag;
 
   /**
-   * Chooses among the members by their latest notices.
-   *
-   * @param vipFollowsLeader false if leadership has to stay where the VIP is
-   * @param serviceLag how far a member is behind in file sets and datasets
+   * @param vipFollowsLeader false if leadership has to stay with the VIP holder
+   * @param serviceLag returns how far a member is behind in file sets and datasets
    */
   public Successors(
       Members members, String self, boolean vipFollowsLeader, ToLongFunction<String> serviceLag) {
@@ -34,12 +32,18 @@ public final class Successors {
     this.serviceLag = serviceLag;
   }
 
-  /** Returns the best other member that is reachable, votes and is in service. */
+  /**
+   * Returns the best successor among the other reachable balancers that vote and are not in
+   * maintenance mode.
+   */
   public Optional<String> best() {
     return candidates().max(byMerit()).map(Known::name);
   }
 
-  /** Returns the order of {@link #best} for the log, in which the better member is greater. */
+  /**
+   * Returns the ordering that {@link #best} uses, so that the Raft log can choose a successor too.
+   * The better member is greater.
+   */
   public Comparator<LogMember> merit() {
     return Comparator.comparing(Known::of, byMerit());
   }
@@ -57,8 +61,8 @@ public final class Successors {
   }
 
   /**
-   * Returns the best target for an automatic handover whose readiness is acceptable. The target is
-   * current with the log, and it has the clients or will get them.
+   * Returns the best target for an automatic handover among those with acceptable readiness. The
+   * target must be caught up with the log, and must hold the VIP unless the VIP follows the leader.
    */
   public Optional<String> bestWhere(Predicate<MemberReadiness> acceptable, LogStatus status) {
     return candidates()
@@ -76,7 +80,10 @@ public final class Successors {
         .anyMatch(known -> known.notice() != null && acceptable.test(known.readiness()));
   }
 
-  /** Returns whether the named member is another one and would lose strictly less than this one. */
+  /**
+   * Returns whether the named member is another member whose outages and session losses are
+   * strictly less severe than this member's.
+   */
   public boolean losesLess(@Nullable String member, MemberReadiness own) {
     return !self.equals(member)
         && members

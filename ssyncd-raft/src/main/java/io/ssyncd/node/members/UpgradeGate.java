@@ -16,21 +16,27 @@ import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
- * Whether entries may have a form that not every release reads: once every member has said that it
- * reads it, or where the log has brought it already. For the rest of that epoch it stays so.
- * Thread-safe.
+ * Holds back log entry formats that older releases cannot read during a rolling upgrade. A format
+ * is allowed once every member has reported support, or if the replicated state already uses it. It
+ * then stays allowed for the rest of the epoch. Thread-safe.
  */
 public final class UpgradeGate implements Proposer.Gate {
   /**
-   * Sessions with labels in place of positions. Older members take a label for a position, so no
-   * entry names this form at its head; the others are those of {@link EntryCodec}.
+   * The format code for sessions that identify their service by label instead of by position. Entry
+   * headers do not declare this format, because older members read a label as a position. {@link
+   * EntryCodec} defines the other codes.
    */
   public static final int LABELS = 1;
 
-  /** A member that has not answered for so long since this node began is one that is waited for. */
+  /**
+   * A member that has not reported for this long after the daemon started is listed as blocking an
+   * upgrade.
+   */
   public static final Duration PATIENCE = Duration.ofMinutes(5);
 
-  /** So often the members are looked at: who imports asks for each session. */
+  /**
+   * How long a negative result is cached, because an import repeats the check for every session.
+   */
   private static final Duration EVERY = Duration.ofMillis(200);
 
   private final Members members;
@@ -40,11 +46,14 @@ public final class UpgradeGate implements Proposer.Gate {
   private final Map<Integer, Look> looks = new HashMap<>();
   private long epoch = -1;
 
-  /** What was seen when the members were last looked at, in this epoch. */
+  /**
+   * The cached result of checking whether all members support a format, valid within the current
+   * epoch.
+   */
   private record Look(boolean open, long atNanos) {}
 
   /**
-   * @param services codes of the state machines beside the table
+   * @param services the codes of this member's cluster services, such as file sets and datasets
    */
   public UpgradeGate(Members members, SessionTable table, Collection<Integer> services) {
     this.members = members;
@@ -59,7 +68,7 @@ public final class UpgradeGate implements Proposer.Gate {
     this.reads = Collections.unmodifiableSortedSet(forms);
   }
 
-  /** Which forms this member reads, for its {@link Notice}. */
+  /** Returns the log entry formats that this member supports, for its {@link Notice}. */
   public SortedSet<Integer> reads() {
     return reads;
   }
@@ -69,7 +78,7 @@ public final class UpgradeGate implements Proposer.Gate {
     return kind.isReadByAll() || isOpen(kind.code());
   }
 
-  /** Whether entries may have a form. */
+  /** Returns whether log entries of the given format may be proposed. */
   public synchronized boolean isOpen(int form) {
     long now = table.epoch();
     if (now != epoch) {
@@ -87,7 +96,10 @@ public final class UpgradeGate implements Proposer.Gate {
     return open;
   }
 
-  /** Looks through the whole table for a label: once an epoch at most. */
+  /**
+   * Returns whether the replicated state already uses a format. The check for labels scans all
+   * sessions, so it runs at most once per epoch.
+   */
   private boolean isHeld(int form) {
     return form == LABELS
         ? table.counts().keySet().stream()
@@ -98,9 +110,9 @@ public final class UpgradeGate implements Proposer.Gate {
   }
 
   /**
-   * Lets an entry pass into the log.
+   * Checks that every member supports the formats that an entry uses.
    *
-   * @throws LogUnavailableException if a member could not read it, and would end
+   * @throws LogUnavailableException if a member might halt because it cannot read the entry
    */
   @Override
   public void admit(byte[] entry) throws LogUnavailableException {
@@ -119,11 +131,10 @@ public final class UpgradeGate implements Proposer.Gate {
   }
 
   /**
-   * For which members an operator is to be told that an upgrade waits: those that run an older
-   * release, and on a leader that waits for them those that it has not heard. Labels are always
-   * waited for, but these sessions are kept meanwhile, so only who is away for long is named;
-   * another form once somebody wants to write it, which is not kept until then. State machines
-   * beside the table are a matter of each member's configuration, and say so themselves.
+   * Returns the members that block a new log entry format, for display. Members on an older release
+   * are always listed. A leader also lists members that have not reported, once a format was
+   * requested. For labels, it does so only after {@link #PATIENCE}, because those sessions are
+   * still replicated meanwhile. Cluster services report their own mismatches.
    */
   public List<String> awaited(boolean leads, long nowNanos) {
     boolean patient = nowNanos - begunNanos < PATIENCE.toNanos();

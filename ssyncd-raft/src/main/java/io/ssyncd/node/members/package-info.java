@@ -1,6 +1,6 @@
 /**
- * What the members tell each other beside the log, and how they compare. Internal: no API for
- * programs.
+ * The status messages that members exchange outside the Raft log, and the comparisons based on
+ * them. Internal API. Start with {@link Members}.
  *
  * <p>The leader sends the other members a list of the backends that were enabled or disabled with
  * {@code poundctl}. This list is sent outside the Raft log, because members that run ssyncd's

@@ -16,15 +16,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The records of one feed on their way to the leader, in this host's time. A record is first
- * <em>collected</em>. It becomes <em>pending</em> at once or, for a proxy, when it is known that
- * the VIP was here. It stays so until a leader acknowledges it. Thread-safe.
+ * Queues the records of one farm or record kind for forwarding to the leader, with timestamps in
+ * this host's clock. A new record is <em>collected</em>. It becomes <em>pending</em> immediately
+ * or, for a proxy, once this host is known to have held the VIP. It stays pending until a leader
+ * acknowledges it. Thread-safe.
  */
 final class FeedQueue implements Standby.Queue {
-  /** How long a collected record waits for the node to notice that the VIP has arrived. */
+  /**
+   * How long a collected session is kept while this member has not yet detected the VIP's arrival.
+   */
   private static final Duration VIP_NOTICE = Duration.ofSeconds(3);
 
-  /** Packets that were queued when the VIP left are still served. */
+  /**
+   * Sessions used this long after the VIP left are still forwarded, because queued packets are
+   * still served.
+   */
   private static final Duration VIP_SLACK = Duration.ofMillis(250);
 
   private static final Logger log = LoggerFactory.getLogger(FeedQueue.class);
@@ -41,7 +47,7 @@ final class FeedQueue implements Standby.Queue {
   private volatile boolean forwarding;
 
   /**
-   * @param table in this host's time
+   * @param table the replicated state with timestamps in this host's clock
    * @param wake called on the source's thread after each record
    */
   FeedQueue(LocalFeed local, TableView table, BooleanSupplier readsLabels, Runnable wake) {
@@ -74,10 +80,12 @@ final class FeedQueue implements Standby.Queue {
   }
 
   /**
-   * Moves collected records on, or discards them.
+   * Marks collected records as pending if they were used while this host held the VIP, and discards
+   * expired or outdated ones.
    *
-   * @param vipGone the time since this host last held the VIP; zero while it does, or may
-   * @return whether records are left that wait for the VIP
+   * @param vipGone the time since this host last held the VIP; zero while it holds it or the
+   *     location is unknown
+   * @return whether records remain that wait for the VIP to be detected
    */
   boolean screen(Duration vipGone) {
     long nowMs = nowMs();
@@ -102,7 +110,7 @@ final class FeedQueue implements Standby.Queue {
     return collected.size() > 0;
   }
 
-  /** The present by the clock that stamps this feed's records. */
+  /** Returns the current time in the clock that timestamps this queue's records. */
   private long nowMs() {
     HostClock clock = HostClock.system();
     return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
@@ -116,7 +124,7 @@ final class FeedQueue implements Standby.Queue {
     return pending;
   }
 
-  /** The leader did not take a request. */
+  /** Records that the leader refused a forwarding request or did not respond. */
   void refused() {
     forwarding = false;
   }

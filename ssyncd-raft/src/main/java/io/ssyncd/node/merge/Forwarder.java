@@ -18,11 +18,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the pending records of one feed to the leader. One request is in flight at a time, and a
- * record stays queued until a leader acknowledges it. Confined to one thread.
+ * Sends the pending records of one farm or record kind to the leader. One request is in flight at a
+ * time, and a record stays queued until a leader acknowledges it. Confined to one thread.
  */
 final class Forwarder {
-  /** A new leader is ready for merges a few milliseconds after its election. */
+  /**
+   * The initial retry delay is short, because a new leader accepts records a few milliseconds after
+   * its election.
+   */
   private static final Duration RETRY = Duration.ofMillis(10);
 
   private static final Duration RETRY_MOST = Duration.ofSeconds(2);
@@ -41,15 +44,15 @@ final class Forwarder {
   /** Numbers the requests, so that a late response of an earlier leader is ignored. */
   private long request;
 
-  /** Whether a request is in flight, or the pause after a refusal lasts. */
+  /** Whether a request is in flight or a retry is scheduled. */
   private boolean busy;
 
   private boolean failureLogged;
 
   /**
    * @param ask sends a request to a member, which may be this one
-   * @param aheadMs how far the clock of the table's records is ahead of this host's
-   * @param wake has {@link #send} called soon
+   * @param aheadMs how far the clock of the replicated records is ahead of this host's
+   * @param wake schedules a call of {@link #send}
    */
   Forwarder(
       String name,
@@ -70,7 +73,10 @@ final class Forwarder {
     return queue;
   }
 
-  /** Sends the next request if one is due. A new leader does not wait for the old one's timeout. */
+  /**
+   * Sends the next request if one is due. After a leader change, sends immediately instead of
+   * waiting for the previous request to time out.
+   */
   void send(String to) {
     if (!to.equals(leader)) {
       leader = to;

@@ -12,17 +12,19 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The merge request and its response, as sent with {@link io.ssyncd.log.ReplicatedLog#ask}. A 1.0.0
- * member refuses the request as a table comparison of an unknown version.
+ * Encodes the request that forwards records to the leader, and its response; both are sent with
+ * {@link io.ssyncd.log.ReplicatedLog#ask}.
  *
- * <pre>
- * request:  127 u8 | a batch entry that contains only puts; its ingester, epoch and sequence are
- *           not used
- * response: 1 u8 if every record was merged or has lost, 0 u8 if the sender must retry
- * </pre>
+ * <p>A request is the byte 127, followed by a batch entry that contains only puts; its ingester,
+ * epoch and sequence are unused. A response is one byte: 1 if every record was merged or rejected
+ * as outdated, and 0 if the sender must retry. A 1.0.0 member rejects the request as a state
+ * comparison of an unknown version.
  */
 final class MergeCodec {
-  /** Below the codes of services, and far above the version of table comparisons. */
+  /**
+   * The first byte of a merge request. It must differ from the cluster service codes and from the
+   * version byte of comparison requests.
+   */
   private static final byte TAG = 127;
 
   private MergeCodec() {}

@@ -27,7 +27,10 @@ final class Outbox {
     this.maxKeys = maxKeys;
   }
 
-  /** Returns false if the queue is full and the record was dropped. */
+  /**
+   * Queues a record, replacing any with the same key. Returns false if the queue is full and the
+   * record was dropped.
+   */
   synchronized boolean put(SessionRecord record) {
     SessionRecord before = records.get(record.key());
     long growth = weight(record) - (before == null ? 0 : weight(before));
@@ -40,13 +43,16 @@ final class Outbox {
     return true;
   }
 
-  /** The same, but a queued record that is at least as new stays. */
+  /**
+   * Queues a record unless a record with the same key is queued and at least as new. Returns false
+   * if the queue is full.
+   */
   synchronized boolean putIfNewer(SessionRecord record) {
     SessionRecord queued = records.get(record.key());
     return (queued != null && queued.usedMs() >= record.usedMs()) || put(record);
   }
 
-  /** The oldest records, which stay queued. */
+  /** Returns up to {@code most} of the oldest records without removing them. */
   synchronized List<SessionRecord> peek(int most) {
     return records.values().stream().limit(most).toList();
   }

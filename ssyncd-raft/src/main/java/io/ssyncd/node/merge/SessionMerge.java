@@ -30,24 +30,24 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Both ends of the merge on one node: it forwards what the local sources collect in standby mode,
- * and as the leader it serves the requests of all members, including itself.
+ * Forwards the records that local sources collect in standby mode to the leader. On the leader,
+ * also merges the records forwarded by all members, including itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
-  /** Stands for the time since the VIP left a host that never held it. */
+  /** The value used as the time since the VIP left if this host has never held it. */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   private static final Duration VIP_LOOK_PAUSE = Duration.ofMillis(100);
 
-  /** Records that wait for the VIP or for a leader are looked at again after this time. */
+  /** The polling interval while records wait for the VIP to be detected or for a leader. */
   private static final Duration RECHECK = Duration.ofMillis(20);
 
   /**
-   * The node's threads.
+   * The threads that forwarding uses.
    *
-   * @param node owns the feeds and the term
-   * @param sender screens and sends the records
-   * @param watch looks for the VIP
+   * @param node owns the feeds and the leader term
+   * @param sender filters and sends the records
+   * @param watch polls for the VIP
    */
   public record Threads(NodeLoop node, NodeLoop sender, NodeLoop watch) {}
 
@@ -64,14 +64,15 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final AtomicBoolean woken = new AtomicBoolean();
   private volatile @Nullable Long vipSeenNanos;
 
-  /** Belongs to the sender thread. */
+  /** Accessed only on the sender thread. */
   private boolean recheckScheduled;
 
   private final AtomicBoolean lookingForVip = new AtomicBoolean();
 
   /**
-   * @param aheadMs how far the clock of the table's records is ahead of this host's
-   * @param leading the feeds of this node's term, or null; called on the node's thread
+   * @param aheadMs how far the clock of the replicated records is ahead of this host's
+   * @param leading supplies the feeds of the current leader term, or null on a follower; called on
+   *     the node thread
    */
   public SessionMerge(
       String self,
@@ -92,8 +93,6 @@ public final class SessionMerge implements StatusPart, TableListener {
     this.threads = threads;
   }
 
-  // ---- the node's thread ----
-
   public void opened(LocalFeed local) {
     if (local.source().supportsStandby()) {
       FeedQueue queue = new FeedQueue(local, table, readsLabels, this::collected);
@@ -106,12 +105,15 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
   }
 
-  /** Discards the feed's queue. */
+  /** Discards the feed's forwarding queue. Called on the node thread. */
   public void closing(LocalFeed local) {
     forwarders.remove(local.feed());
   }
 
-  /** To be called several times a second, and when the VIP or the node's role has changed. */
+  /**
+   * Starts or stops the sources' standby mode. Call on the node thread several times a second, and
+   * when the VIP or the Raft role changes.
+   */
   public void tick(List<LocalFeed> feeds) {
     if (traffic.vip().here()) {
       vipSeenNanos = System.nanoTime();
@@ -122,8 +124,6 @@ public final class SessionMerge implements StatusPart, TableListener {
       }
     }
   }
-
-  // ---- the sender thread ----
 
   private void wake() {
     if (woken.compareAndSet(false, true)) {
@@ -165,11 +165,9 @@ public final class SessionMerge implements StatusPart, TableListener {
     return member.equals(self) ? serve(request) : raft.ask(member, request);
   }
 
-  // ---- the thread that applies entries ----
-
   /**
-   * Retires pending records that the log has overtaken, such as those of a batch that a deposed
-   * leader did commit. If they stayed queued, they could undo a later deletion.
+   * Removes queued records that a committed batch supersedes, such as a deposed leader's last
+   * batch. Forwarding them could undo a later deletion.
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
@@ -188,11 +186,9 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
   }
 
-  // ---- any thread ----
-
   /**
-   * Traffic is often the first sign that the VIP has arrived, so it triggers a look ahead of the
-   * regular poll.
+   * Wakes the sender for a new record. If the VIP is not known to be here, polls for it first,
+   * because client traffic is often the first sign of its arrival.
    */
   private void collected() {
     if (traffic.vip().here()) {
@@ -220,7 +216,10 @@ public final class SessionMerge implements StatusPart, TableListener {
     return forwarders.values().stream().anyMatch(each -> each.queue().pending().size() > 0);
   }
 
-  /** Serves merge requests, and passes all other questions on. */
+  /**
+   * Returns a request handler that serves merge requests and delegates all others to {@code
+   * others}.
+   */
   public ReplicatedLog.Questions answering(ReplicatedLog.Questions others) {
     return (from, question) ->
         MergeCodec.isRequest(question) ? serve(question) : others.answer(from, question);

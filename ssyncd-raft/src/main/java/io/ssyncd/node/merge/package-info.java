@@ -1,7 +1,7 @@
 /**
- * Brings the sessions that a member collects while it is not ingesting to the leader, which merges
- * them into the cluster. See docs/internals/design/leadership.md. Internal: not an API for
- * programs.
+ * Forwards the sessions that a member collects while it is not ingesting to the leader, which
+ * merges them into the replicated state. See docs/internals/design/leadership.md. Internal API.
+ * Start with {@link SessionMerge}.
  *
  * <p>A follower collects the records to forward in three steps:
  *

@@ -10,14 +10,13 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Decides when a leader that is not ready hands leadership to a better member. One thread uses it,
- * and all times are those of {@link System#nanoTime}.
+ * Decides when a leader that is not ready hands leadership to a better member. Not thread-safe;
+ * times come from {@link System#nanoTime}.
  *
- * <p>Leadership settles for two reasons. While readiness does not depend on the role, each handover
- * goes to a strictly better member ({@link Ranking#isBetter}). A problem that leadership itself
- * causes would follow the leader around the cluster instead. So after a problem has ended with the
- * leadership {@value #MAX_FUTILE_HANDOVERS} times in a row, the member judges that subject as it
- * was while it followed.
+ * <p>Two rules prevent endless handovers. First, each handover goes to a strictly better member
+ * ({@link Ranking#isBetter}). Second, a problem that disappeared after stepping down {@value
+ * #MAX_FUTILE_HANDOVERS} times in a row is assumed to be caused by leadership itself. The member
+ * then uses the readiness that it had as a follower for that subject.
  */
 public final class HandoverPolicy {
 
@@ -28,7 +27,10 @@ public final class HandoverPolicy {
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
-  /** After following for this long, a member forgets its futile handovers. */
+  /**
+   * After this long as a follower, a member resets its count of handovers that leadership itself
+   * had caused.
+   */
   private static final Duration FORGET = Duration.ofMinutes(10);
 
   private final long holdDownNanos;
@@ -41,7 +43,10 @@ public final class HandoverPolicy {
   /** The subjects whose problems ended or shrank when this member last stepped down. */
   private final Map<String, Futile> futile = new HashMap<>();
 
-  /** The problems at the last handover, until it is known whether they ended with it. */
+  /**
+   * This member's problems at the last handover, kept until it is known whether stepping down
+   * resolved them.
+   */
   private final Map<String, Problem> atHandover = new HashMap<>();
 
   /** This member's readiness, without the problems that leadership causes. */
@@ -54,17 +59,21 @@ public final class HandoverPolicy {
 
   private record Problem(int level, long sinceNanos) {}
 
-  /** How often in a row a problem of this level became {@code asFollower} after a handover. */
+  /**
+   * Counts how often in a row a problem of this severity improved to {@code asFollower} after this
+   * member stepped down.
+   */
   private record Futile(int level, int times, Readiness asFollower) {}
 
   /**
    * Creates the policy of a member without problems.
    *
-   * @param holdDown how long a problem must last. It covers the age of the other members' reports,
-   *     which may not show the same problem yet, and the restart of a proxy's worker.
+   * @param holdDown how long a problem must last before a handover. This covers the age of the
+   *     other members' reports, which may not show the same problem yet, and the restart of a
+   *     proxy's worker.
    * @param firstPause the pause after the first handover; it doubles up to {@link #STABLE}
-   * @param clientsFollow whether the VIP follows the leader. If it does not, a handover helps no
-   *     client, and only a mute proxy causes one, because nothing is replicated from it anyway.
+   * @param clientsFollow whether the VIP follows the leader. If not, a handover helps no client,
+   *     and only a proxy that sends no session events causes one.
    */
   public HandoverPolicy(
       Duration holdDown, Duration firstPause, boolean clientsFollow, long nowNanos) {
@@ -141,7 +150,10 @@ public final class HandoverPolicy {
     return yieldsTo(candidate, this::isSettled);
   }
 
-  /** Returns whether the candidate serves strictly more, and has done so for the hold-down. */
+  /**
+   * Returns whether the candidate could serve clients that this member has been unable to serve for
+   * at least the hold-down time.
+   */
   public boolean isOutdoneBy(MemberReadiness candidate) {
     return Ranking.servesMore(candidate, own)
         && yieldsTo(
@@ -149,9 +161,9 @@ public final class HandoverPolicy {
   }
 
   /**
-   * The candidate must also improve a subject that justifies a handover, with its deliberate costs
-   * included. A leader that refills its proxy thus does not yield to a standby that writes its
-   * proxy only on promotion.
+   * Returns whether the candidate is strictly better and improves a problem that justifies a
+   * handover. The candidate's configured costs count too, so a leader that is refilling its proxy
+   * does not yield to a standby without standby sync.
    */
   private boolean yieldsTo(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)

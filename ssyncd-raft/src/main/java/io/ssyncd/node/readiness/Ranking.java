@@ -8,14 +8,19 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 
-/** Compares members by their readiness. {@link MemberReadiness#CLUSTER} never counts. */
+/**
+ * Compares members by their readiness for a failover. Problems of the subject {@link
+ * MemberReadiness#CLUSTER} are ignored.
+ */
 public final class Ranking {
 
   static final int DELAY = 1;
   static final int LOSS = 2;
   static final int OUTAGE = 3;
 
-  /** An outage of one of {@link #WHOLE_HOST}, which affects all farms at once. */
+  /**
+   * The severity of an outage of a {@link #WHOLE_HOST} subject, which affects all farms at once.
+   */
   private static final int TOTAL_OUTAGE = 4;
 
   private static final Set<String> WHOLE_HOST =
@@ -30,7 +35,8 @@ public final class Ranking {
           .thenComparingInt(member -> problems(member, OUTAGE).size())
           .thenComparingInt(member -> problems(member, LOSS).size())
           .thenComparingInt(member -> problems(member, DELAY).size())
-          // A proxy that refuses old sessions still replicates new ones, and a mute one does not.
+          // Break ties against a proxy that sends no session events, because one that only refuses
+          // old sessions still replicates new ones.
           .thenComparingInt(
               member -> select(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
           .thenComparingInt(member -> select(member, its -> level(its) == OUTAGE).size())
@@ -52,12 +58,15 @@ public final class Ranking {
     return isBetter(member, other, DELAY);
   }
 
-  /** The same as {@link #isBetter}, but backlogs do not count. */
+  /**
+   * Returns whether one member is strictly better than another, counting only outages and lost
+   * sessions.
+   */
   public static boolean losesLess(MemberReadiness member, MemberReadiness other) {
     return isBetter(member, other, LOSS);
   }
 
-  /** The same as {@link #isBetter}, but only outages count. */
+  /** Returns whether one member is strictly better than another, counting only outages. */
   public static boolean servesMore(MemberReadiness member, MemberReadiness other) {
     return isBetter(member, other, OUTAGE);
   }
@@ -89,8 +98,8 @@ public final class Ranking {
   }
 
   /**
-   * Returns the severity of a cost, deliberate or not. Lost state and a mute proxy have the same
-   * level, because a move from one to the other would lose the sessions that are served now.
+   * Returns the severity of a failover's impact. Lost state and missing session events rank
+   * equally, because a handover from one to the other would lose the current sessions.
    */
   static int level(Readiness readiness) {
     return switch (readiness.impact()) {

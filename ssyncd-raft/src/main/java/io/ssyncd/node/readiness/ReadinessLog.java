@@ -16,7 +16,7 @@ public final class ReadinessLog {
 
   /** Logs the changes since the previous call. One thread calls this. */
   public void update(Map<String, MemberReadiness> members) {
-    // The loss of the leader has its own warning, which this line must not repeat at that level.
+    // Log lost contact at info level, because the loss of the leader already has its own warning.
     logged.keySet().stream()
         .filter(member -> !members.containsKey(member))
         .forEach(member -> log.info("This member has lost contact with {}.", member));

@@ -1,7 +1,8 @@
 /**
- * The rules that turn readiness into decisions: {@link io.ssyncd.node.readiness.Ranking} compares
- * members, and {@link io.ssyncd.node.readiness.HandoverPolicy} decides when a leader steps aside.
- * They do no I/O and read no clock. {@code status.ReadinessMonitor} computes their input.
+ * Turns readiness into leadership decisions. Start with {@link io.ssyncd.node.readiness.Ranking},
+ * which compares members; {@link io.ssyncd.node.readiness.HandoverPolicy} decides when a leader
+ * hands over. Neither does I/O or reads a clock. {@code status.ReadinessMonitor} computes their
+ * input.
  *
  * <p>Members report their readiness outside the Raft log. The ranking is a strict partial order.
  *
@@ -22,8 +23,8 @@
  *   <li>A leader also chooses its successor by readiness when it shuts down, is removed or has a
  *       full disk.
  *   <li>A leader may hand over to another member because that member holds the VIP. If keepalived
- *       is set up to move the VIP to the leader, the leader does not hand over to a VIP holder with
- *       worse readiness, because that member would hand leadership straight back.
+ *       moves the VIP to the leader, the leader does not hand over to a VIP holder with worse
+ *       readiness, because that member would hand leadership straight back.
  *   <li>A member in maintenance mode that wins an election hands leadership over immediately, as a
  *       witness does, and replicates no local changes.
  * </ul>

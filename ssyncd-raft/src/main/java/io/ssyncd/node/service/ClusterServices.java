@@ -29,9 +29,15 @@ import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The state machines beside the table, each linked to the node. Thread-safe. */
+/**
+ * The registry of cluster services: additional state machines, such as file sets and datasets, that
+ * share the Raft log. Thread-safe.
+ */
 public final class ClusterServices {
-  /** How many there may be: their notices share one with the node's. */
+  /**
+   * The maximum number of services, because their status messages share one size-limited member
+   * status message.
+   */
   public static final int MOST = 3;
 
   private static final Logger log = LoggerFactory.getLogger(ClusterServices.class);
@@ -40,7 +46,8 @@ public final class ClusterServices {
   private final SortedMap<Integer, Bytes> notices = new ConcurrentSkipListMap<>();
 
   /**
-   * @throws IllegalArgumentException if there are too many, or two of one code
+   * @throws IllegalArgumentException if there are too many services, or a service code is invalid
+   *     or duplicated
    */
   public ClusterServices(List<ClusterService> all) {
     if (all.size() > MOST) {
@@ -56,17 +63,20 @@ public final class ClusterServices {
     }
   }
 
-  /** By their codes. */
+  /** Returns the services, keyed by service code. */
   public SortedMap<Integer, ClusterService> all() {
     return Collections.unmodifiableSortedMap(services);
   }
 
-  /** What they tell the other members. */
+  /**
+   * Returns the status message that each service publishes to the other members, keyed by service
+   * code.
+   */
   public SortedMap<Integer, Bytes> notices() {
     return notices;
   }
 
-  /** Links them; before the log starts. */
+  /** Starts each service and gives it access to the cluster. Call before the Raft log starts. */
   public void start(
       ReplicatedLog raft, Proposer proposer, Duration most, Members members, TableView table) {
     services.forEach(
@@ -74,9 +84,9 @@ public final class ClusterServices {
   }
 
   /**
-   * Answers what other members ask.
+   * Returns a handler that routes other members' requests to a service by their first byte.
    *
-   * @param others answers what is asked of no service
+   * @param others handles the requests that belong to no service
    */
   public ReplicatedLog.Questions answering(ReplicatedLog.Questions others) {
     return (from, question) -> {
@@ -87,24 +97,30 @@ public final class ClusterServices {
     };
   }
 
-  /** Done when all of them are, see {@link ClusterService#promoted}. */
+  /**
+   * Notifies all services that this member leads. The future completes when all are ready; see
+   * {@link ClusterService#promoted}.
+   */
   public CompletableFuture<Void> promoted(LeaderTerm leaderTerm) {
     return each(service -> promoted(service, leaderTerm));
   }
 
-  /** See {@link ClusterService#readiness}. */
+  /**
+   * Returns the combined readiness of all services, by subject; see {@link
+   * ClusterService#readiness}.
+   */
   public Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();
     services.values().forEach(service -> subjects.putAll(service.readiness()));
     return subjects;
   }
 
-  /** See {@link ClusterService#lag}. */
+  /** Returns a member's total lag over all services; see {@link ClusterService#lag}. */
   public long lag(String member) {
     return services.values().stream().mapToLong(service -> service.lag(member)).sum();
   }
 
-  /** Hands leadership on, between what the services do before and after. */
+  /** Transfers leadership, running each service's hooks before and after the transfer. */
   public CompletableFuture<Void> transfer(ReplicatedLog raft, String heir) {
     return services.isEmpty()
         ? raft.transfer(heir)
@@ -120,7 +136,10 @@ public final class ClusterServices {
             .toArray(CompletableFuture[]::new));
   }
 
-  /** One that fails is not done: the deadline of the promotion decides what comes of it. */
+  /**
+   * Notifies one service of the promotion. If the service fails, the future never completes, so the
+   * promotion deadline applies.
+   */
   private static CompletableFuture<Void> promoted(ClusterService service, LeaderTerm leaderTerm) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     try {
@@ -145,7 +164,7 @@ public final class ClusterServices {
     log.error("Cluster service {} failed to start on this new leader.", service.code(), error);
   }
 
-  /** Of one service. */
+  /** One service's access to the Raft log and the other members. */
   private final class Link implements ClusterLink {
     private final int code;
     private final ReplicatedLog raft;

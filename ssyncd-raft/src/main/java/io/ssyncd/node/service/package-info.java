@@ -1,4 +1,7 @@
-/** The state machines beside the table, linked to the node. Internal: no API for programs. */
+/**
+ * Connects additional replicated state machines, such as file sets and datasets, to the member's
+ * Raft log. Internal API. Start with {@link ClusterServices}.
+ */
 @NullMarked
 package io.ssyncd.node.service;
 

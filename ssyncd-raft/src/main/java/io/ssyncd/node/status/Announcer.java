@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Publishes this member's {@link Notice} when it has changed. It runs on the node's thread. */
 public final class Announcer {
-  /** Null unless the class was loaded from a jar. */
+  /** The software version from the jar's manifest; null if the class was not loaded from a jar. */
   private static final @Nullable String RELEASE =
       Announcer.class.getPackage().getImplementationVersion();
 
@@ -70,7 +70,7 @@ public final class Announcer {
     this.monitor = monitor;
   }
 
-  /** To the members, if anything has changed. */
+  /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
     MemberReadiness readiness = monitor.reported();
     publish(
@@ -93,8 +93,8 @@ public final class Announcer {
   }
 
   /**
-   * Corrects the last notice while the node's thread is stuck, so that the other members do not
-   * count on this one. Any thread may call it. The next {@link #publish()} replaces the correction.
+   * Republishes the last status message, marked as unavailable, while the node thread is stalled.
+   * Thread-safe. The next {@link #publish()} replaces that message.
    */
   public synchronized void publishStalled() {
     Notice notice = last;

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells what changed about this node. A majority that is away for no longer than an election takes
- * was not lost. On the node's thread.
+ * Notifies listeners when this member's promotion state changes or the quorum is lost or regained.
+ * A brief quorum loss during an election is not reported. Confined to the node thread.
  */
 public final class Changes {
   private static final Logger log = LoggerFactory.getLogger(Changes.class);
@@ -28,8 +28,8 @@ public final class Changes {
   private long quorumSeenNanos = System.nanoTime();
 
   /**
-   * @param hold for how long a majority may be away without being lost
-   * @param listeners who hears; may grow
+   * @param hold how long the quorum may be missing before its loss is reported
+   * @param listeners the listeners to notify; the list may grow later
    */
   public Changes(
       ReplicatedLog raft,
@@ -42,7 +42,9 @@ public final class Changes {
     this.listeners = listeners;
   }
 
-  /** The state may have changed; to be called at every step of the promotion. */
+  /**
+   * Notifies the listeners if the promotion state has changed. Call after every state transition.
+   */
   public void look() {
     NodeState now = promotion.get().state();
     NodeState before = told;
@@ -52,7 +54,10 @@ public final class Changes {
     }
   }
 
-  /** To be called some times within {@code hold}. */
+  /**
+   * Notifies the listeners if the quorum was lost or regained. Call several times per {@code hold}
+   * period.
+   */
   public void tick(LogStatus status) {
     long now = System.nanoTime();
     if (status.quorum()) {

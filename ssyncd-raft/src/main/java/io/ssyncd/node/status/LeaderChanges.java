@@ -14,8 +14,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers the last {@value #MAX_CHANGES} changes of leader since this process began, from what a
- * node hears anyway. Fed by one thread, read by any.
+ * Keeps the last {@value #MAX_CHANGES} leader changes that this member has observed since the
+ * daemon started. One thread updates the history; any thread may read it.
  */
 public final class LeaderChanges {
   static final int MAX_CHANGES = 32;
@@ -28,22 +28,22 @@ public final class LeaderChanges {
   private long atNanos;
   private @Nullable Long leaderlessNanos;
 
-  /** Whether what the leader says of its state is of this term, and not of an earlier one. */
+  /** Whether the leader's reported promotion state is known to come from the current term. */
   private boolean fresh;
 
   private boolean watching;
 
   /**
-   * @param noticeAge how old what members tell of themselves may be
+   * @param noticeAge the maximum age of a member's status message
    */
   public LeaderChanges(Duration noticeAge) {
     this.noticeAge = noticeAge;
   }
 
   /**
-   * Looks.
+   * Records a leader change, or the progress of the current leader's promotion.
    *
-   * @param states what a member says of its promotion; null if it says nothing
+   * @param states returns a member's reported promotion state, or null if unknown
    */
   public synchronized void look(LogStatus log, Function<String, @Nullable NodeState> states) {
     long now = System.nanoTime();
@@ -73,7 +73,8 @@ public final class LeaderChanges {
     term = inTerm;
     atNanos = now;
     leaderlessNanos = null;
-    // Whoever comes to a cluster that works has not seen how long that took.
+    // If the first leader that this member sees is already serving, the duration of its promotion
+    // is unknown.
     watching = !(first && isServing(state));
     fresh = !isServing(state);
   }
@@ -113,7 +114,7 @@ public final class LeaderChanges {
     changes.addLast(change);
   }
 
-  /** The newest first. */
+  /** Returns the recorded leader changes, newest first. */
   public synchronized List<LeaderChange> newest() {
     List<LeaderChange> all = new ArrayList<>(changes);
     Collections.reverse(all);

@@ -29,13 +29,16 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Computes this member's readiness. This is the only place that does: the choice of leader, the
- * track file, the member notice and {@code status} all read its result. {@link #update} runs on the
- * node's thread, and any thread may read the result.
+ * Computes this member's readiness for a failover. The choice of leader, the track file, the member
+ * status message and {@code status} all use this one result. {@link #update} runs on the node
+ * thread, and any thread may read the result.
  */
 public final class ReadinessMonitor {
 
-  /** An older result is not trusted, because the node's thread is stuck. */
+  /**
+   * A result older than this means that the node thread is stalled, so the member reports itself as
+   * not ready.
+   */
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 
   private final NodeConfig config;
@@ -167,7 +170,10 @@ public final class ReadinessMonitor {
     return Readiness.READY;
   }
 
-  /** A voter that this member cannot reach may leave it without a quorum when the leader fails. */
+  /**
+   * Reports unreachable voters and a missing quorum. An unreachable voter could leave this member
+   * without a quorum when the leader fails.
+   */
   private Readiness links() {
     List<String> unreachable =
         inputs.raft().members().stream()

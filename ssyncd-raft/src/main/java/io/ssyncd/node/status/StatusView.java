@@ -40,7 +40,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Puts a {@link NodeStatus} together. Waits for nothing; from any thread. */
+/** Assembles a {@link NodeStatus} from the member's components. Thread-safe; never blocks. */
 public final class StatusView {
   private final NodeConfig config;
   private final ReplicatedLog raft;
@@ -59,9 +59,9 @@ public final class StatusView {
   private final Instant since = Instant.now();
 
   /**
-   * @param address how this node and the address find together
-   * @param watches what else may have a warning
-   * @param beside the current parts beside the node; the daemon adds some after the start
+   * @param address supplies the status of the VIP and the track file
+   * @param watches further sources of warnings
+   * @param beside supplies the additional status contributors; the daemon adds some after startup
    */
   public StatusView(
       NodeConfig config,
@@ -126,7 +126,10 @@ public final class StatusView {
     return Members.roleName(log.role(), config.witness());
   }
 
-  /** Live feeds, and those that the configuration names but an operator stopped. */
+  /**
+   * Returns the status of the active farms and record kinds, and of configured ones that an
+   * operator has stopped.
+   */
   private List<NodeStatus.FeedStatus> feedStatus() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
     SortedSet<Feed> stopped = new TreeSet<>(feeds.configured());
@@ -166,7 +169,10 @@ public final class StatusView {
     return all;
   }
 
-  /** Those that every release has, and of the others those that somebody uses here. */
+  /**
+   * Returns the record kinds that every release supports, plus any others that are enabled here or
+   * have records.
+   */
   private List<Kind> kinds() {
     Set<Kind> live =
         feeds.all().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
@@ -184,7 +190,8 @@ public final class StatusView {
     twoNodes(warnings);
     String outside = raft.outside();
     if (outside != null) {
-      // It has no majority to bring back.
+      // A daemon that is not a member gets this warning instead of no-quorum, because restoring a
+      // quorum would not help it.
       warnings.add(WarningCatalogue.NOT_A_MEMBER.with(outside));
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
       warnings.add(
@@ -224,7 +231,10 @@ public final class StatusView {
     return warnings.stream().map(each -> Subjects.withDefaults(each, config.name())).toList();
   }
 
-  /** Until a majority was there once a node holds nothing that it could write. */
+  /**
+   * Returns the text of the no-quorum warning, which depends on whether this member has ever
+   * reached a leader and on which members are reachable.
+   */
   private String noQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
     if (log.commitIndex() == 0) {
       return "This member has not reached a leader since it started. A majority of the members must"

@@ -11,9 +11,9 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What keepalived is told: ready, degraded, not ready, or to keep away. Ready is a leader whose
- * sinks are verified. A node that has no majority is degraded once its sinks hold what it knows: it
- * can serve, and nobody can serve better. On the node's thread.
+ * Chooses the track file value that keepalived adds to this host's VRRP priority. A leader whose
+ * sinks are verified is ready. A member without a quorum is degraded once it has restored its local
+ * replica, because no other member could serve better. Confined to the node thread.
  */
 public final class TrackPolicy {
   private final String self;
@@ -32,25 +32,28 @@ public final class TrackPolicy {
     this.gate = config.promotion().gate();
   }
 
-  /** What keepalived is told, and why. */
+  /** A value for keepalived's track file, with the reason for it. */
   public record Told(int value, String why) {}
 
-  /** What this node holds was written without a majority. */
+  /** Records that the local replica was written to Pound and the kernel without a quorum. */
   void lastKnownWritten() {
     wrote = true;
   }
 
-  /** Returns whether the sinks hold this member's replica and no newer replica is known. */
+  /**
+   * Returns whether the local replica has been written to Pound and the kernel, and no other member
+   * has led since.
+   */
   boolean wrote() {
     return wrote;
   }
 
   /**
-   * What to tell.
+   * Returns the track file value for this member's role and quorum state.
    *
-   * @param uncommitted whether this node served without a majority and may know what the cluster
-   *     does not
-   * @param awaited whether another member does, which leads as soon as it can
+   * @param uncommitted whether this member served without a quorum and may have unreplicated
+   *     sessions
+   * @param awaited whether another member has such sessions and is about to become leader
    */
   Told value(
       PromotionState.View view,
@@ -66,7 +69,7 @@ public final class TrackPolicy {
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
-      // Somebody else's table is newer than what was written here.
+      // Another member leads, so the records written here are becoming outdated.
       wrote = false;
     }
     wrote |= view.verified();
@@ -78,7 +81,7 @@ public final class TrackPolicy {
           "there is no quorum, but records were restored from the local replica");
     }
     if (uncommitted && !view.verified()) {
-      // The address is here, and so are the newest sessions.
+      // Keep the VIP here, because this host has the newest sessions.
       return new Told(
           TrackFile.DEGRADED,
           "this member served clients without a quorum and is waiting to become leader");
@@ -103,7 +106,7 @@ public final class TrackPolicy {
     BEST,
     /** Another member would lose fewer sessions or take over sooner. */
     BEHIND,
-    /** Another member could serve clients that fail here. */
+    /** Another member could serve clients that this member cannot serve. */
     OUTDONE
   }
 
@@ -146,10 +149,10 @@ public final class TrackPolicy {
   }
 
   /**
-   * The same of a node that has written nothing, for the cluster holds nothing, while traffic goes
-   * elsewhere: nothing speaks for moving it here, whatever the deadline.
+   * Lowers the track value while the cluster has no records and another host may be serving
+   * clients, so that the VIP does not move here.
    *
-   * @param who knows clients of whom the cluster was not told, or may; null if nobody
+   * @param who describes the member that may have unreplicated sessions; null if there is none
    */
   Told empty(Told now, @Nullable String who, PromotionState.View view, long nowNanos) {
     if (who == null || now.value() <= TrackFile.NOT_READY) {
@@ -159,7 +162,10 @@ public final class TrackPolicy {
     return isLate(view, nowNanos) ? new Told(TrackFile.NOT_READY, why) : notReady(why);
   }
 
-  /** The same, with what to know beside it: an operator chose so, and the number stays. */
+  /**
+   * Appends a caveat to the reason without changing the track value. Returns the input if the
+   * caveat is null.
+   */
   static Told but(Told now, @Nullable String what) {
     return what == null ? now : new Told(now.value(), now.why() + ", but " + what);
   }

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class TrackUpdater {
   private static final Logger log = LoggerFactory.getLogger(TrackUpdater.class);
 
-  /** The start waits at most this long for the first write. */
+  /** Startup waits at most this long for the first write of the track file. */
   private static final Duration FIRST_MOST = Duration.ofSeconds(2);
 
   private final ReplicatedLog raft;
@@ -111,19 +111,24 @@ public final class TrackUpdater {
     return track == null ? null : track.warning();
   }
 
-  /** What the track file says; null if there is none. */
+  /**
+   * Returns the current track file value and its reason, or null if no track file is configured.
+   */
   public TrackPolicy.@Nullable Told track() {
     return track == null ? null : told;
   }
 
-  /** Returns whether the sinks hold this member's replica and no newer replica is known. */
+  /**
+   * Returns whether the local replica has been written to Pound and the kernel, and no other member
+   * has led since.
+   */
   public boolean wrote() {
     return policy.wrote();
   }
 
   /**
-   * Writes the track file, now and from now on, again and again; before any other call. What an
-   * earlier process left there is not believed any longer when this returns.
+   * Overwrites any value left by an earlier process, and then rewrites the track file periodically.
+   * Call before any other method.
    */
   public void begin(Duration every) {
     if (track != null) {
@@ -133,7 +138,10 @@ public final class TrackUpdater {
     }
   }
 
-  /** A disk that hangs holds no start: {@link TrackFile#warning} says so then. */
+  /**
+   * Waits for the first write with a timeout, so that a hung disk does not block startup. {@link
+   * TrackFile#warning} reports such a disk.
+   */
   private static void awaitFirst(CompletableFuture<Void> write) {
     try {
       write.get(FIRST_MOST.toMillis(), TimeUnit.MILLISECONDS);
@@ -148,13 +156,16 @@ public final class TrackUpdater {
     }
   }
 
-  /** An operator had written what this node holds, without a majority. */
+  /**
+   * Updates the track file after the local replica was written to Pound and the kernel without a
+   * quorum.
+   */
   public void lastKnownWritten() {
     policy.lastKnownWritten();
     updateTrack();
   }
 
-  /** To keepalived, if the value has changed. */
+  /** Recomputes the track value, and writes the track file if the value has changed. */
   public void updateTrack() {
     PromotionState.View view = promotion.get();
     long nanos = System.nanoTime();
@@ -166,8 +177,9 @@ public final class TrackUpdater {
     now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
     now = policy.empty(now, whoMayServe(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // Readiness omits records that a full table or a plug-in without a readiness check refused.
-      // Release 1.0.0 promised that 100 excludes those too.
+      // Release 1.0.0 guarantees that the value 100 means no records are missing. Readiness omits
+      // records refused by a full table or by a plug-in without a readiness check, so check those
+      // here.
       String refused = feeds.missing();
       now =
           refused == null
@@ -240,8 +252,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether the VIP is here and the track value keeps it here. Unlike {@link
-   * #isHoldingVip}, this stays true during the election, when the value has another reason.
+   * Returns whether this host has the VIP and a track value high enough to keep it. Unlike {@link
+   * #isHoldingVip}, this also holds during an election.
    */
   public boolean claimsVip() {
     return told.value() >= TrackFile.DEGRADED && traffic.vip().here();
@@ -270,8 +282,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Who has clients that the cluster was not told of, or may have; null if it was told of any, or
-   * traffic comes here, as far as that can be known.
+   * Describes which other member may be serving clients whose sessions are not replicated. Returns
+   * null if there is none, the cluster has records, or this host serves the clients.
    */
   private @Nullable String whoMayServe() {
     boolean served = traffic.vip().here() || uncommitted.getAsBoolean();
@@ -315,7 +327,7 @@ public final class TrackUpdater {
         : Readiness.READY;
   }
 
-  /** keepalived hears that this node is not ready, for good; on the thread that writes the file. */
+  /** Writes the final not-ready value to the track file. Call on the track file's thread. */
   public void close() {
     if (track != null) {
       track.close();

@@ -40,7 +40,10 @@ final class VipHold {
     return limit;
   }
 
-  /** Records that this member claims the VIP in its own right, so a hold may follow. */
+  /**
+   * Records that this member's own state entitles it to the VIP, so that it may keep the VIP
+   * briefly after stepping down.
+   */
   void serving() {
     served = true;
     sinceNanos = null;
@@ -48,7 +51,7 @@ final class VipHold {
   }
 
   /**
-   * Returns whether this member, which no longer claims the VIP, still keeps it.
+   * Returns whether this former leader should keep the VIP until its successor takes over.
    *
    * @param canServe false if clients fail here, which limits the hold to {@link
    *     Readiness#MAX_DELAY}

@@ -1,6 +1,6 @@
 /**
- * How this node stands, told to operators, to the other members and to keepalived. Internal: no API
- * for programs.
+ * Reports this member's state to operators, to the other members and to keepalived. Internal API.
+ * Start with {@link StatusView}.
  */
 @NullMarked
 package io.ssyncd.node.status;

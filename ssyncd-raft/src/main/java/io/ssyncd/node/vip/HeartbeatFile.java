@@ -26,7 +26,10 @@ public final class HeartbeatFile {
     this.file = file.toAbsolutePath();
   }
 
-  /** Returns the heartbeat beside the track file, or else beside the notify FIFO. */
+  /**
+   * Returns the heartbeat file next to the track file, or else next to the notify FIFO. Returns
+   * empty on a witness or if neither is configured.
+   */
   public static Optional<HeartbeatFile> of(NodeConfig config) {
     return config
         .promotion()
@@ -67,7 +70,10 @@ public final class HeartbeatFile {
     }
   }
 
-  /** The first field of /proc/uptime always has two decimals. */
+  /**
+   * Returns the host's uptime in hundredths of a second. The first field of /proc/uptime always has
+   * two decimals.
+   */
   private static long uptime() throws IOException {
     String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
     return Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", ""));

@@ -8,8 +8,9 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the reasons against the VIP that keepalived does not report: it was killed, it hangs, or
- * its interface went down while it was in FAULT already. One thread polls; any thread reads.
+ * Detects VIP problems that keepalived does not report: keepalived was killed, it hangs, or its
+ * interface went down while it was already in FAULT. One thread polls; any thread may read the
+ * result.
  */
 final class HostObstacles {
   /** A receive queue of this size may have stopped growing because it is full. */
@@ -18,7 +19,7 @@ final class HostObstacles {
   private final VipWatch.Host host;
   private final List<InetAddress> addresses;
 
-  /** Stays false where another program than keepalived moves the VIP. */
+  /** Whether keepalived should be running. Stays false if another program moves the VIP. */
   private boolean expectsKeepalived;
 
   private long lastUnreadBytes;
@@ -35,7 +36,7 @@ final class HostObstacles {
     this.expectsKeepalived = expectsKeepalived;
   }
 
-  /** Returns the reason found by the last poll, or null. */
+  /** Returns why this host cannot take the VIP according to the last poll, or null. */
   @Nullable String obstacle() {
     return obstacle;
   }
@@ -66,9 +67,9 @@ final class HostObstacles {
   }
 
   /**
-   * keepalived reads the master's advertisements at once in every state, even in FAULT. A short
-   * queue that never grew proves nothing: a packet that reaches keepalived's sending socket before
-   * it has attached its filter stays there for good.
+   * Detects a hung keepalived from its growing VRRP receive queue, which it normally reads
+   * immediately, even in FAULT. A short, constant queue is harmless: a packet that reaches
+   * keepalived's sending socket before its filter is attached stays there forever.
    */
   private void checkQueue(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;

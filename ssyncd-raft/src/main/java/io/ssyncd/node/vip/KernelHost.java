@@ -21,8 +21,8 @@ final class KernelHost implements VipWatch.Host {
       List.of(Path.of("/proc/net/raw"), Path.of("/proc/net/raw6"));
 
   /**
-   * The local port of a raw socket is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH. The
-   * group is the column rx_queue.
+   * Matches a VRRP socket in /proc/net/raw and captures its rx_queue column. A raw socket's local
+   * port is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH.
    */
   private static final Pattern VRRP_SOCKET =
       Pattern.compile("(?m)^ *\\d+: [0-9A-F]+:00(?:70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+) ");

@@ -22,16 +22,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads keepalived's {@code vrrp_notify_fifo} on a thread of its own, so that a failover waits for
- * no script. keepalived makes the FIFO at its start and removes it at its end, so it may be missing
- * and come back as another one; what keepalived writes meanwhile waits in the pipe, for it holds
- * both ends.
+ * Reads keepalived's {@code vrrp_notify_fifo} on a dedicated thread, so that a failover does not
+ * wait for a notify script. keepalived creates the FIFO at startup and removes it on exit, so the
+ * FIFO may be missing or replaced. Notifications stay buffered until read, because keepalived holds
+ * both ends open.
  *
- * <p>It is opened for reading and writing, which Linux never lets wait for another end (fifo(7)).
- * Thread-safe.
+ * <p>The FIFO is opened read-write, which never blocks on Linux; see fifo(7). Thread-safe.
  */
 final class NotifyFifo implements AutoCloseable {
-  /** The kind of a file, of its mode (inode(7)). */
+  /** The mask for the file type bits of a file mode; see inode(7). */
   private static final int KIND = 0170000;
 
   private static final int FIFO = 0010000;
@@ -47,10 +46,10 @@ final class NotifyFifo implements AutoCloseable {
   private volatile @Nullable Warning warning;
 
   /**
-   * Not read yet.
+   * Creates a reader without starting it.
    *
-   * @param member whose thread it is
-   * @param heard takes each line, on that thread
+   * @param member the member's name, used in the thread name
+   * @param heard receives each parsed line on the reader thread
    */
   NotifyFifo(Path file, String member, Consumer<VrrpLine> heard) {
     this.file = file;
@@ -66,17 +65,20 @@ final class NotifyFifo implements AutoCloseable {
     return warning;
   }
 
-  /** How many lines were understood. */
+  /** Returns the number of keepalived notifications parsed successfully. */
   long lines() {
     return lines.lines();
   }
 
-  /** How many were not. */
+  /** Returns the number of malformed keepalived notifications. */
   long malformed() {
     return lines.malformed();
   }
 
-  /** To be called now and then: lets go of a FIFO that is no longer the one at its path. */
+  /**
+   * Closes the FIFO if it was removed or replaced, so that the reader reopens it. Call
+   * periodically.
+   */
   void look() {
     FileChannel stale = null;
     synchronized (this) {
@@ -120,7 +122,8 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   private FileChannel open() throws IOException {
-    // Before it is opened: one that takes its place in between has another key, and look() sees it.
+    // Read the file's identity before opening it, so that a replacement in between is detected by
+    // the next check.
     Object key = key();
     if (key == null) {
       throw new NoSuchFileException(file.toString());
@@ -157,7 +160,7 @@ final class NotifyFifo implements AutoCloseable {
     throw new IOException("reading returned end-of-file, so the path is not a FIFO");
   }
 
-  /** What tells the file from any other; null if it is not there. */
+  /** Returns the FIFO's identity (device and inode), or null if it does not exist. */
   private @Nullable Object key() {
     try {
       return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
@@ -199,7 +202,7 @@ final class NotifyFifo implements AutoCloseable {
     }
   }
 
-  /** Wakes the reader, too. */
+  /** Closes the channel, which also unblocks the reader thread. */
   private void shut(FileChannel channel) {
     try {
       channel.close();

@@ -15,15 +15,21 @@ final class Refusal {
   static final String LOWEST_PRIORITY =
       "keepalived has dropped to priority 1 because a check that it tracks has failed";
 
-  /** Longer than a reload of keepalived, or the restart of its VRRP child. */
+  /**
+   * How long a host problem must last. This exceeds a reload of keepalived or the restart of its
+   * VRRP child.
+   */
   static final Duration HOST_PATIENCE = Duration.ofSeconds(1);
 
-  /** Longer than keepalived needs to read the track file and to repeat a one-second check. */
+  /**
+   * How long a FAULT state or priority 1 must last. This exceeds the time keepalived needs to read
+   * the track file and repeat a one-second check.
+   */
   static final Duration STATE_PATIENCE = Duration.ofSeconds(2);
 
   /**
-   * With a base priority of 51 or less, the track value -50 itself results in priority 1 and hides
-   * whether the check has recovered. The member is tried again after this time.
+   * How long an observed priority of 1 is remembered. With a base priority of 51 or less, the track
+   * value -50 itself yields priority 1 and hides whether the failed check has recovered.
    */
   static final Duration REMEMBERED = Duration.ofMinutes(1);
 
@@ -36,7 +42,8 @@ final class Refusal {
   private boolean faulted;
 
   /**
-   * @param usesPriority whether priority 1 is a refusal, as it is where the VIP follows the leader
+   * @param usesPriority whether VRRP priority 1 counts as unable to take the VIP; true if the VIP
+   *     follows the leader
    */
   Refusal(VrrpStates states, boolean usesPriority) {
     this.states = states;
@@ -44,7 +51,7 @@ final class Refusal {
   }
 
   /**
-   * Returns why this host cannot get the VIP, or null if nothing is known against it.
+   * Returns why this host cannot get the VIP, or null if no problem is known.
    *
    * @param told the value in the track file
    * @param obstacle the result of {@link HostObstacles}
@@ -69,8 +76,8 @@ final class Refusal {
   }
 
   /**
-   * Returns whether keepalived is in FAULT for a reason that only its next state change can clear.
-   * The track file must not hold it in FAULT as well, or that change would never come.
+   * Returns whether keepalived is in FAULT for a reason other than the track file. The track file
+   * must then not force FAULT too, or keepalived could never report its recovery.
    */
   boolean isFaulted() {
     return faulted;

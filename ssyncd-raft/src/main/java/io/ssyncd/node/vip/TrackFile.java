@@ -15,37 +15,51 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file whose number keepalived adds to this host's priority. Replaced by rename, for keepalived
- * takes an empty file for 0; written again and again, for its option {@code overwrite} resets the
- * file at each of its starts (keepalived 2.2.7). Where a lower number cannot be written, on a full
- * disk, the file is taken away: keepalived takes a missing one for 0, and must not believe a 100
- * that is over.
+ * The file whose number keepalived adds to this host's VRRP priority. The file is replaced by
+ * rename, because keepalived reads an empty file as 0. It is rewritten periodically, because
+ * keepalived's {@code overwrite} option resets it at every start (keepalived 2.2.7). If a lower
+ * value cannot be written, for example on a full disk, the file is deleted, so that keepalived
+ * reads 0 instead of an outdated 100.
  *
- * <p>Writing may wait for the disk, so it is not done by the node's thread. Thread-safe.
+ * <p>Writes may block, so they must not run on the node thread. Thread-safe.
  */
 public final class TrackFile {
-  /** All sinks are verified, and a majority is there. */
+  /** The track value of a leader that has a quorum and has restored all records. */
   public static final int READY = 100;
 
-  /** Service is possible; persistence is not, or not for all. */
+  /**
+   * The track value of a member that can serve clients, but cannot guarantee all sticky sessions.
+   */
   public static final int DEGRADED = 50;
 
-  /** Just elected: takes a VIP that its holder has abandoned, but preempts no serving member. */
+  /**
+   * The track value of a newly elected leader, which takes over an abandoned VIP but preempts no
+   * serving member.
+   */
   public static final int STANDING_BY = 25;
 
-  /** Another node is better. */
+  /** The track value of a member that should not get the VIP, such as a follower. */
   public static final int NOT_READY = 0;
 
-  /** Could serve, but another member would lose fewer sessions or take over sooner. */
+  /**
+   * The track value of a member that could serve, although another would lose fewer sessions or
+   * take over sooner.
+   */
   public static final int BEHIND = -25;
 
-  /** Any other node is better, one that is not ready as well. */
+  /**
+   * The track value of a member that cannot serve some clients, which ranks it below all ordinary
+   * followers.
+   */
   public static final int OUTDONE = -50;
 
-  /** keepalived's FAULT: no address here at all. */
+  /** The track value that puts keepalived into FAULT, so that this host never holds the VIP. */
   public static final int KEEP_AWAY = -254;
 
-  /** A write that takes longer hangs, and with it what keepalived is told. */
+  /**
+   * A write that takes longer than this raises a warning, because keepalived then sees an outdated
+   * value.
+   */
   private static final Duration HANGS = Duration.ofSeconds(5);
 
   private static final Logger log = LoggerFactory.getLogger(TrackFile.class);
@@ -56,16 +70,22 @@ public final class TrackFile {
   private boolean closed;
   private volatile @Nullable Long writingSince;
 
-  /** What the file for the time after this process says. */
+  /**
+   * The value last written to the {@code .stopped} file, which holds the track value for after the
+   * daemon exits.
+   */
   private int left = Integer.MAX_VALUE;
 
-  /** What keepalived believes; what an earlier process told it is not known. */
+  /**
+   * The value that keepalived currently reads. Initially the maximum, because an earlier process
+   * may have left any value.
+   */
   private int told = Integer.MAX_VALUE;
 
   private volatile @Nullable Warning warning;
 
   /**
-   * @param atEnd what holds when this process has ended
+   * @param atEnd supplies the track value that applies after the daemon has exited
    */
   public TrackFile(Path file, IntSupplier atEnd) {
     this.file = file.toAbsolutePath();
@@ -73,7 +93,10 @@ public final class TrackFile {
     this.atEnd = atEnd;
   }
 
-  /** What keepalived is told of a node that is not ready. */
+  /**
+   * Returns the track value for a member that is not ready: FAULT with the strict gate, and 0
+   * otherwise.
+   */
   public static int notReady(NodeConfig.Gate gate) {
     return gate == NodeConfig.Gate.STRICT ? KEEP_AWAY : NOT_READY;
   }
@@ -91,14 +114,14 @@ public final class TrackFile {
     return warning;
   }
 
-  /** Replaces the file; after {@link #close} nothing. */
+  /** Writes a new value to the track file. Does nothing after {@link #close}. */
   public synchronized void write(int value) {
     if (!closed) {
       replace(value);
     }
   }
 
-  /** Nothing of this process is true any more. */
+  /** Writes the value that applies after the daemon has exited, and ignores later writes. */
   public synchronized void close() {
     replace(atEnd.getAsInt());
     closed = true;
@@ -124,8 +147,8 @@ public final class TrackFile {
       NumberFile.replace(file, value);
       told = value;
       if (created && warning != null) {
-        // On a full disk, the block of the deleted file suffices to create it but not to replace
-        // it.
+        // Write again to confirm the recovery: on a full disk, the deleted file's block suffices to
+        // create the file but not to replace it.
         NumberFile.replace(file, value);
       }
       warning = null;

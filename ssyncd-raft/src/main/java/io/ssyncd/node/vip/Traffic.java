@@ -16,11 +16,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where traffic goes: looks for the address on this host now and then, and at once when keepalived
- * says that something has changed. On the watch thread, but for what is only asked.
+ * Monitors whether this host holds the VIP, by polling periodically and immediately after each
+ * keepalived notification. Polling runs on the watch thread.
  */
 public final class Traffic implements AutoCloseable {
-  /** keepalived speaks a moment before or after it moves the address. */
+  /**
+   * The delay of a second poll after a notification, because keepalived may notify just before it
+   * moves the VIP.
+   */
   private static final Duration ONCE_MORE = Duration.ofMillis(50);
 
   private final VipWatch vip;
@@ -33,10 +36,8 @@ public final class Traffic implements AutoCloseable {
   private volatile @Nullable String refused;
 
   /**
-   * Has not looked yet.
-   *
-   * @param watch the thread that looks
-   * @param changed called on it when the address came or went
+   * @param watch the thread that polls for the VIP
+   * @param changed called on that thread when the VIP has arrived or left
    */
   public Traffic(NodeConfig config, VipWatch.Host host, NodeLoop watch, Runnable changed) {
     NodeConfig.Following following = config.promotion().following();
@@ -56,7 +57,9 @@ public final class Traffic implements AutoCloseable {
             states == null ? new VrrpStates(List.of()) : states, config.promotion().drawsAddress());
   }
 
-  /** Looks for the first time, on the calling thread, and listens from now on. */
+  /**
+   * Polls for the VIP once on the calling thread, and starts reading keepalived's notifications.
+   */
   public void begin() {
     boolean unused = vip.look();
     if (fifo != null) {
@@ -86,12 +89,18 @@ public final class Traffic implements AutoCloseable {
     return Refusal.NOT_RUNNING.equals(refused);
   }
 
-  /** See {@link Refusal#isFaulted}. Call it on the node's thread. */
+  /**
+   * Returns whether keepalived is in FAULT for a reason other than the track file; see {@link
+   * Refusal#isFaulted}. Call on the node thread.
+   */
   public boolean isFaulted() {
     return refusal.isFaulted();
   }
 
-  /** Looks; to be called some times a second. */
+  /**
+   * Checks the VIP's location, the notify FIFO and keepalived's health. Call several times a
+   * second.
+   */
   public void look() {
     if (fifo != null) {
       fifo.look();
@@ -111,7 +120,7 @@ public final class Traffic implements AutoCloseable {
     }
   }
 
-  /** What is wrong. */
+  /** Returns the current warnings about the VIP and keepalived. */
   public Stream<Warning> warnings() {
     return Stream.of(
             Optional.ofNullable(vip.warning()),
@@ -124,7 +133,10 @@ public final class Traffic implements AutoCloseable {
         .flatMap(Optional::stream);
   }
 
-  /** The last word of keepalived by instance; empty if it is not heard. */
+  /**
+   * Returns the last reported state of each VRRP instance, or an empty map if no notify FIFO is
+   * configured.
+   */
   public SortedMap<String, String> instances() {
     SortedMap<String, String> words = new TreeMap<>();
     Map<String, VrrpState> said = states == null ? Map.of() : states.all();
@@ -132,12 +144,12 @@ public final class Traffic implements AutoCloseable {
     return words;
   }
 
-  /** How many lines of keepalived were understood. */
+  /** Returns the number of keepalived notifications parsed successfully. */
   public long lines() {
     return fifo == null ? 0 : fifo.lines();
   }
 
-  /** How many were not. */
+  /** Returns the number of malformed keepalived notifications. */
   public long malformed() {
     return fifo == null ? 0 : fifo.malformed();
   }

@@ -15,8 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether one of the addresses that traffic comes to is on this host: the kernel knows, if they are
- * named; else keepalived's word is taken. {@link #look} is called by one thread, the rest by any.
+ * Tracks whether this host holds a VIP. It checks the network interfaces if the addresses are
+ * configured, and otherwise relies on keepalived's notifications. One thread calls {@link #look};
+ * any thread may call the other methods.
  */
 public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
@@ -27,14 +28,14 @@ public final class VipWatch {
   private volatile Where where;
   private volatile @Nullable Warning warning;
 
-  /** Where the address is; one word, for nobody may see half of a change. */
+  /** The location of the VIP, kept in a single value so that readers never see a partial update. */
   private enum Where {
     UNKNOWN,
     HERE,
     ELSEWHERE
   }
 
-  /** Knows this host's addresses. */
+  /** Provides the host's network state, so that tests can replace it. */
   @FunctionalInterface
   public interface Host {
     /** Whether the address is on one of this host's interfaces. */
@@ -53,14 +54,12 @@ public final class VipWatch {
       return Optional.empty();
     }
 
-    /** Asks the kernel. */
+    /** The implementation that reads the real network state from the kernel. */
     Host KERNEL = new KernelHost();
   }
 
   /**
-   * Has not looked yet.
-   *
-   * @param states what keepalived says; null if it is not heard
+   * @param states the VRRP states that keepalived reports; null if no notify FIFO is configured
    */
   VipWatch(List<InetAddress> addresses, Host host, @Nullable VrrpStates states) {
     this.addresses = addresses;
@@ -69,22 +68,28 @@ public final class VipWatch {
     this.where = addresses.isEmpty() ? Where.UNKNOWN : Where.ELSEWHERE;
   }
 
-  /** Whether there is any way to know. */
+  /**
+   * Returns whether VIP detection is configured, through either addresses or keepalived's notify
+   * FIFO.
+   */
   boolean isWatching() {
     return !addresses.isEmpty() || states != null;
   }
 
-  /** Whether it is known where the address is: keepalived may have said nothing yet. */
+  /**
+   * Returns whether the VIP's location is known. It is unknown if detection is not configured or
+   * keepalived has not reported yet.
+   */
   public boolean isKnown() {
     return where != Where.UNKNOWN;
   }
 
-  /** Whether traffic comes here, as far as is known; always if there is no way to know. */
+  /** Returns true unless the VIP is known to be absent from this host. */
   public boolean here() {
     return where != Where.ELSEWHERE;
   }
 
-  /** Whether this host holds one of the addresses. */
+  /** Returns whether this host is known to hold a VIP. */
   public boolean holds() {
     return where == Where.HERE;
   }
@@ -97,7 +102,7 @@ public final class VipWatch {
     return states != null && states.becameMasterWithin(time);
   }
 
-  /** In a word, for the status. */
+  /** Returns the VIP's location for status output: here, elsewhere, unknown or unwatched. */
   public String word() {
     if (!isWatching()) {
       return "unwatched";
@@ -110,9 +115,9 @@ public final class VipWatch {
   }
 
   /**
-   * Looks.
+   * Updates the VIP's location.
    *
-   * @return whether the answer changed
+   * @return whether the location changed
    */
   boolean look() {
     Where before = where;
@@ -136,7 +141,7 @@ public final class VipWatch {
       where = now ? Where.HERE : Where.ELSEWHERE;
       warning = null;
     } catch (SocketException e) {
-      // What was known last stands: to stop ingesting for this would lose sessions.
+      // Keep the last known location, because stopping ingest on a read error would lose sessions.
       if (warning == null) {
         log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }

@@ -4,21 +4,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A line of keepalived's notify FIFO: {@code INSTANCE "VI_1" MASTER 198}.
+ * One notification from keepalived's notify FIFO, such as {@code INSTANCE "VI_1" MASTER 198}.
  *
- * @param group whether it speaks of a sync group, whose instances have lines of their own
- * @param name of the instance or group
- * @param state which it entered
- * @param priority its effective priority then, 0 to 255
+ * @param group whether the line describes a sync group, whose instances are reported separately
+ * @param name the name of the instance or group
+ * @param state the state that it entered
+ * @param priority its effective priority, from 0 to 255
  */
 record VrrpLine(boolean group, String name, VrrpState state, int priority) {
-  /** The longest name of an instance; keepalived knows no bound, but a line has one. */
+  /**
+   * The maximum length of a VRRP instance name. keepalived has no such limit, but the line buffer
+   * does.
+   */
   static final int MAX_NAME = 128;
 
   private static final Pattern FORM =
       Pattern.compile("(INSTANCE|GROUP) \"([^\"]*)\" ([A-Z_]+)(?: ([0-9]{1,3}))?");
 
-  /** A line that is none, and why. */
+  /** Thrown when a line is not a valid keepalived notification. */
   static final class Malformed extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -26,17 +29,17 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
       super(reason);
     }
 
-    /** Why. */
+    /** Returns a description of the syntax error. */
     String reason() {
       return String.valueOf(getMessage());
     }
   }
 
   /**
-   * Reads a line.
+   * Parses one keepalived notification.
    *
-   * @param line without its end
-   * @throws Malformed if it is none; says what is wrong with it
+   * @param line the text without its line terminator
+   * @throws Malformed if the line is invalid
    */
   static VrrpLine parse(String line) throws Malformed {
     Matcher form = FORM.matcher(line);

@@ -8,15 +8,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Bytes of keepalived's FIFO, cut into lines. What is no line of keepalived's is named in the log,
- * counted and passed over, and so is what is longer than {@value #MAX_LINE} bytes. One thread feeds
- * it; the counters are for any.
+ * Splits the bytes from keepalived's notify FIFO into lines and parses them. Malformed lines and
+ * those longer than {@value #MAX_LINE} bytes are logged, counted and skipped. One thread supplies
+ * the bytes; any thread may read the counters.
  */
 final class VrrpLines {
-  /** The longest line, in bytes. */
+  /** The maximum length of a line in bytes. */
   static final int MAX_LINE = 256;
 
-  /** How much of a line that is none is shown. */
+  /** The maximum number of characters of a malformed line that are logged. */
   private static final int SHOWN = 80;
 
   private static final Logger log = LoggerFactory.getLogger(VrrpLines.class);
@@ -29,25 +29,25 @@ final class VrrpLines {
   private final AtomicLong malformed = new AtomicLong();
 
   /**
-   * An empty one.
-   *
-   * @param heard takes each line, on the thread that feeds
+   * @param heard receives each parsed line on the thread that calls {@link #accept}
    */
   VrrpLines(Consumer<VrrpLine> heard) {
     this.heard = heard;
   }
 
-  /** How many lines were understood. */
+  /** Returns the number of lines parsed successfully. */
   long lines() {
     return lines.get();
   }
 
-  /** How many were not. */
+  /** Returns the number of malformed lines. */
   long malformed() {
     return malformed.get();
   }
 
-  /** Takes bytes; half a line waits for its other half. */
+  /**
+   * Parses the complete lines in the buffer, and keeps an incomplete last line for the next call.
+   */
   void accept(ByteBuffer bytes) {
     while (bytes.hasRemaining()) {
       byte next = bytes.get();
@@ -61,7 +61,7 @@ final class VrrpLines {
     }
   }
 
-  /** Forgets half a line: its other half will not come. */
+  /** Discards any incomplete line, for example after the FIFO was reopened. */
   void reset() {
     length = 0;
     tooLong = false;
@@ -83,7 +83,9 @@ final class VrrpLines {
     }
   }
 
-  /** The first ones one by one, then each time that there are twice as many: the log is finite. */
+  /**
+   * Counts a malformed line. Logs the first eight, and then only when the count is a power of two.
+   */
   private void complain(String text, String reason) {
     long count = malformed.incrementAndGet();
     if (count <= 8 || Long.bitCount(count) == 1) {

@@ -3,34 +3,40 @@ package io.ssyncd.node.vip;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** What keepalived 2.2 may call the state of an instance; the words of its notify FIFO. */
+/**
+ * The states and events that keepalived 2.2 reports for a VRRP instance. The names match the words
+ * in its notify FIFO.
+ */
 enum VrrpState {
-  /** Holds the addresses. */
+  /** The instance holds the VIP. */
   MASTER,
-  /** Does not; another one does, or nobody yet. */
+  /** The instance does not hold the VIP, but could take it over. */
   BACKUP,
-  /** May not, for something that is tracked is broken. */
+  /** The instance cannot hold the VIP, because a tracked interface, script or file has failed. */
   FAULT,
-  /** keepalived ends. */
+  /** keepalived is shutting down. */
   STOP,
-  /** A reload left the instance out (notify_deleted; it is FAULT without). */
+  /**
+   * A reload removed the instance. Without {@code notify_deleted}, keepalived reports FAULT
+   * instead.
+   */
   DELETED,
-  /** Heard a master of lower priority, and stays one. */
+  /** The instance received an advertisement with a lower priority and remains master. */
   MASTER_RX_LOWER_PRI,
-  /** A master whose priority changed (vrrp_notify_priority_changes). */
+  /** The priority of a master changed. Reported only with {@code vrrp_notify_priority_changes}. */
   MASTER_PRIORITY,
   /**
-   * A priority changed. Says nothing of the state: until 2.4.0 a reload says it of an instance that
-   * stays a master.
+   * The instance's priority changed. This does not imply BACKUP, because before keepalived 2.4.0 a
+   * reload also reports it for a master.
    */
   BACKUP_PRIORITY;
 
-  /** Whether the addresses are here. */
+  /** Returns whether an instance in this state holds the VIP. */
   boolean isMaster() {
     return this == MASTER || this == MASTER_RX_LOWER_PRI || this == MASTER_PRIORITY;
   }
 
-  /** The state of that word; null if there is none. */
+  /** Returns the state with the given name, or null if the name is unknown. */
   static @Nullable VrrpState of(String word) {
     for (VrrpState state : values()) {
       if (state.name().equals(word.toUpperCase(Locale.ROOT))) {

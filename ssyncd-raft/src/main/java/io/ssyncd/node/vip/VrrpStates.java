@@ -14,22 +14,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last word of keepalived on each of its instances that counts here. Thread-safe.
+ * Tracks the last state that keepalived reported for each monitored VRRP instance. Thread-safe.
  *
- * <p>An instance counts until keepalived takes its word back, which it does when the instance is
- * removed from its file: at a reload it says FAULT or DELETED of it. All else that is left of it
- * goes with that keepalived: one that ends says STOP of each of its instances, and the next one
- * names each of its own when it starts; so at the first word after a STOP nothing counts any more
- * that was said before. A FIFO that is made anew tells nothing: a reload does that too, and says
- * nothing of a master that stays one. (All of it seen with keepalived 2.2.7.) One that is killed
- * and comes back with another file is not told from one whose other instances changed their states;
- * where that matters, {@code promotion.vip} has the kernel's word instead.
+ * <p>keepalived 2.2.7 behaves as follows. A reload reports a removed instance as FAULT or DELETED.
+ * A shutdown reports STOP for every instance, and a new process reports all its instances, so the
+ * first other line after a STOP discards all earlier states. A re-created FIFO proves nothing,
+ * because a reload also re-creates it without reporting an unchanged master.
+ *
+ * <p>If keepalived is killed and restarts with other instances, the old states remain. Set {@code
+ * promotion.vip} to use the kernel's addresses instead.
  */
 final class VrrpStates {
-  /** More instances than that are not kept apart; keepalived's identifiers end at 255 a network. */
+  /** The maximum number of tracked instances. VRRP allows 255 router IDs per network. */
   static final int MAX_INSTANCES = 255;
 
-  /** An instance that changes all the time does not fill the log: so many changes in a minute. */
+  /** Limits logging, so that a flapping VRRP instance does not flood the log. */
   private static final int MOST_SAID = 100;
 
   private static final Logger log = LoggerFactory.getLogger(VrrpStates.class);
@@ -40,33 +39,34 @@ final class VrrpStates {
   private final MinuteRation changes = new MinuteRation(MOST_SAID);
   private final RepeatedFailure noRoom = new RepeatedFailure();
 
-  /** Whether an instance that counts was ever heard of: it is known then that none is master. */
+  /**
+   * Whether keepalived has reported on any monitored instance. Until then, the VIP's location is
+   * unknown.
+   */
   private boolean heard;
 
   /**
-   * Whether keepalived says when a priority changes ({@code vrrp_notify_priority_changes}); else
-   * the one that it named with a state may long be over.
+   * Whether keepalived reports priority changes ({@code vrrp_notify_priority_changes}). If not, the
+   * recorded priorities may be outdated.
    */
   private boolean tellsPriorities;
 
-  /** Whether the keepalived that spoke last has said that it ends. */
+  /** Whether the last notification was STOP, which means that keepalived is shutting down. */
   private boolean ended;
 
   private @Nullable Long masterNanos;
 
   /**
-   * Nothing said yet.
-   *
-   * @param wanted the names of the instances that count; empty: all
+   * @param wanted the names of the VRRP instances to monitor; empty for all
    */
   VrrpStates(List<String> wanted) {
     this.wanted = Set.copyOf(wanted);
   }
 
   /**
-   * Notes a line.
+   * Applies one keepalived notification.
    *
-   * @return whether it says something new of an instance that counts
+   * @return whether the state of a monitored instance changed
    */
   synchronized boolean heard(VrrpLine line) {
     if (line.group() || !wanted.isEmpty() && !wanted.contains(line.name())) {
@@ -131,7 +131,10 @@ final class VrrpStates {
                     unsaid == 0 ? "" : " (" + unsaid + " earlier changes were not logged)"));
   }
 
-  /** Whether this host is the master of any instance; null if nothing was said of any. */
+  /**
+   * Returns whether this host is the master of any monitored instance, or null if keepalived has
+   * not reported yet.
+   */
   synchronized @Nullable Boolean master() {
     return !heard ? null : last.values().stream().anyMatch(VrrpState::isMaster);
   }
@@ -140,19 +143,25 @@ final class VrrpStates {
     return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
   }
 
-  /** Whether all are in one of these states; false if none is known. */
+  /**
+   * Returns whether every instance is in one of the given states. Returns false if no instance is
+   * known.
+   */
   synchronized boolean allIn(VrrpState... states) {
     return !last.isEmpty() && List.of(states).containsAll(last.values());
   }
 
-  /** Whether all have the lowest priority that there is; false if that is not known. */
+  /**
+   * Returns whether every instance has VRRP priority 1. Returns false if the priorities are
+   * unknown.
+   */
   synchronized boolean allLeast() {
     return tellsPriorities
         && !priorities.isEmpty()
         && priorities.values().stream().allMatch(each -> each == 1);
   }
 
-  /** State by instance. */
+  /** Returns a copy of the last reported states, keyed by instance name. */
   synchronized SortedMap<String, VrrpState> all() {
     return new TreeMap<>(last);
   }

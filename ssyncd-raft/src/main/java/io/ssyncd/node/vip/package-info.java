@@ -1,6 +1,7 @@
 /**
- * Where the virtual address is: what the kernel and keepalived say of it, and the file by which
- * keepalived is told where it belongs. Internal: no API for programs.
+ * Integrates with keepalived: detects whether this host holds the VIP, and writes the track file
+ * that influences its VRRP priority. Internal API. Start with {@link Traffic} and {@link
+ * TrackFile}.
  */
 @NullMarked
 package io.ssyncd.node.vip;

@@ -12,8 +12,8 @@ public final class Redaction {
   private Redaction() {}
 
   /**
-   * Marks a record or a program's output, which may identify a client. It must end the message that
-   * quotes it.
+   * Marks text that may identify a client, such as a record or a program's output. The result must
+   * be the last part of its message.
    */
   public static String quote(String data) {
     return MARKER + data.replace('\n', ' ');

@@ -4,9 +4,9 @@ import java.util.Locale;
 
 /** How a warning affects the exit code of {@code status} and {@code health}. */
 public enum Severity {
-  /** The service is not affected, and neither is the exit code. */
+  /** The warning affects neither the service nor the exit code. */
   NOTICE,
-  /** The exit code is at least 1. */
+  /** The warning makes {@code ssyncdctl status} exit with at least 1. */
   DEGRADED,
   /** This member replicates nothing. The exit code is at least 1, and 2 without a quorum. */
   CRITICAL;

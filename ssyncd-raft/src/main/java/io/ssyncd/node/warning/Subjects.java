@@ -3,7 +3,10 @@ package io.ssyncd.node.warning;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Feed;
 
-/** The values of {@link WarningField#SUBJECT}. Readiness uses the same names. */
+/**
+ * Builds the names that identify what a warning or a readiness report is about, such as a farm or a
+ * file set; see {@link WarningField#SUBJECT}.
+ */
 public final class Subjects {
   private Subjects() {}
 
@@ -23,8 +26,8 @@ public final class Subjects {
   }
 
   /**
-   * Fills in what the producer of a warning left open: the member is the one that reports it, and
-   * the subject follows from the code where it can.
+   * Adds missing fields to a warning: the member defaults to {@code self}, and the subject is
+   * derived from the warning code where possible.
    */
   public static Warning withDefaults(Warning warning, String self) {
     Warning located = WarningField.MEMBER.addTo(warning, self);

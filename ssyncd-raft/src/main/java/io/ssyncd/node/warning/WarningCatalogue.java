@@ -23,7 +23,9 @@ import java.util.Optional;
  * <p>Plug-ins may use codes that are not listed here. Such a warning degrades the status, and its
  * text is private.
  */
-@SuppressWarnings("ImmutableEnumChecker") // List.of is immutable.
+@SuppressWarnings(
+    "ImmutableEnumChecker") // The ImmutableEnumChecker warning is suppressed because the field list
+                            // is an immutable List.of.
 public enum WarningCatalogue {
   NO_QUORUM(
       Topic.CLUSTER,

@@ -32,7 +32,6 @@ public enum WarningField {
       "`true` if this member has a local copy of the replicated sessions, which `ssyncdctl write"
           + " all --last-known` can write to Pound and the kernel without a quorum.");
 
-  /** A field with its value. */
   public record Value(WarningField field, String value) {}
 
   private final String key;
@@ -43,7 +42,7 @@ public enum WarningField {
     this.meaning = meaning;
   }
 
-  /** Returns the name in {@link Warning#fields} and in JSON. */
+  /** Returns the field's name in {@link Warning#fields} and in JSON. */
   public String key() {
     return key;
   }
@@ -62,7 +61,10 @@ public enum WarningField {
     return warning.fields().get(key);
   }
 
-  /** Returns the warning with this field set, unless it already has a value. */
+  /**
+   * Returns a copy of the warning with this field set, or the same warning if the field already has
+   * a value.
+   */
   public Warning addTo(Warning warning, Object value) {
     if (warning.fields().containsKey(key)) {
       return warning;

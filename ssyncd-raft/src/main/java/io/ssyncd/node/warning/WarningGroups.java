@@ -13,7 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Groups warnings by cause, so that an operator reads each piece of advice once. */
 public final class WarningGroups {
-  /** Warnings that explain why records cannot be written to their subject. */
+  /**
+   * Warnings that explain why records cannot be written to a farm, xt_recent table or nftables map.
+   */
   private static final Set<WarningCatalogue> PREVENT_WRITES =
       EnumSet.of(
           WarningCatalogue.POUND_UNREACHABLE,
@@ -37,9 +39,9 @@ public final class WarningGroups {
   private WarningGroups() {}
 
   /**
-   * Partitions the warnings. A group starts with its causes, which have the same code and advice,
-   * and continues with their effects. The advice of its first warning applies to the whole group.
-   * Groups keep the order of their causes.
+   * Partitions the warnings into groups. Each group lists its causes, which share a code and
+   * advice, and then their effects. The advice of the first warning applies to the whole group.
+   * Groups are in the order of their causes.
    */
   public static List<List<Warning>> of(List<Warning> warnings) {
     Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
@@ -66,14 +68,18 @@ public final class WarningGroups {
     return cause == null ? warning : rootCause(cause, all);
   }
 
-  /** Of several possible causes, prefers one that prevents writes, then the first. */
+  /**
+   * Returns the warning that causes {@code effect}, or null. If several could, prefers a warning
+   * that prevents writes, and otherwise takes the first.
+   */
   private static @Nullable Warning causeOf(Warning effect, List<Warning> all) {
     WarningCatalogue entry = WarningCatalogue.find(effect.code()).orElse(null);
     if (entry == null) {
       return null;
     }
     if (entry == WarningCatalogue.MEMBER_UNREACHABLE) {
-      // This cause is about the reporting member, not about the unreachable one.
+      // The loopback warning is about the reporting member, not the unreachable member, so the
+      // member fields are not compared.
       return all.stream()
           .filter(WarningCatalogue.BOUND_TO_LOOPBACK::matches)
           .findFirst()
@@ -85,7 +91,10 @@ public final class WarningGroups {
         .orElse(null);
   }
 
-  /** Compares two warnings about the same member. This relation must have no cycles. */
+  /**
+   * Returns whether {@code cause} explains {@code effect}. Both warnings concern the same member.
+   * This relation must have no cycles.
+   */
   private static boolean explains(Warning cause, WarningCatalogue entry, Warning effect) {
     boolean sameSubject = same(WarningField.SUBJECT, cause, effect);
     return switch (entry) {
@@ -111,7 +120,10 @@ public final class WarningGroups {
     return WarningCatalogue.find(warning.code()).filter(PREVENT_WRITES::contains).isPresent();
   }
 
-  /** An absent field, as in the warnings of a 1.0.0 daemon, matches nothing. */
+  /**
+   * Returns whether both warnings have the same value in the field. An absent field, as in warnings
+   * from ssyncd 1.0.0, matches nothing.
+   */
   private static boolean same(WarningField field, Warning one, Warning other) {
     String value = field.of(one);
     return value != null && value.equals(field.of(other));

@@ -9,7 +9,10 @@ import java.util.stream.Collectors;
 
 /** Generates docs/reference/warnings.md from the {@link WarningCatalogue}. */
 public final class WarningsPage {
-  /** Regenerates the page when run in the top directory of the repository. */
+  /**
+   * The shell command that regenerates the warnings page. Run it in the repository's root
+   * directory.
+   */
   static final String COMMAND =
       "mvn -q compile -pl ssyncd-raft && java -cp ssyncd-raft/target/classes"
           + " io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md";
@@ -46,7 +49,7 @@ public final class WarningsPage {
 
   private WarningsPage() {}
 
-  /** Writes the page to the file that the only argument names. */
+  /** Writes the warnings page to the file named by the single argument. */
   public static void main(String[] args) throws IOException {
     if (args.length != 1) {
       throw new IllegalArgumentException("Usage: " + COMMAND);

@@ -1,6 +1,6 @@
 /**
- * The catalogue of warnings, and the rules for showing them. All modules of ssyncd use it.
- * Internal: no API for programs.
+ * Defines the warnings that all ssyncd modules report, and the rules for displaying them. Internal
+ * API. Start with {@link WarningCatalogue}.
  */
 @NullMarked
 package io.ssyncd.node.warning;

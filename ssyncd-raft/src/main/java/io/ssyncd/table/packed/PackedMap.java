@@ -5,15 +5,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records as bytes, found by the key that each begins with. They lie in segments of {@value
- * #SEGMENT_BYTES} bytes on average. The number of segments grows and shrinks by one at a time
- * (linear hashing, Litwin 1980), so that no change takes longer than it takes to copy a segment.
+ * A hash map of encoded records, stored in byte arrays (segments) of {@value #SEGMENT_BYTES} bytes
+ * on average. Segments are split or merged one at a time (linear hashing, Litwin 1980), so no
+ * operation costs more than copying a segment.
  *
- * <p>A record begins with its key, and the key says how long it is: behind so many bytes as the
- * constructor is told stands one that counts the rest.
+ * <p>Each record starts with its key. A key consists of a fixed-length prefix, a length byte and
+ * that many further bytes.
  *
- * <p>One thread at a time may change it, and none may read meanwhile; but a {@link #view} may be
- * read by any, whatever happens to the map.
+ * <p>A writer needs exclusive access. Any thread may read a {@link #view} while the map changes.
  */
 public final class PackedMap {
   private static final int SEGMENT_BYTES = 2048;
@@ -25,35 +24,41 @@ public final class PackedMap {
   private int size;
   private long bytes;
 
-  /** How many views there were; one of those may hold the segments of other owners than this. */
+  /**
+   * Incremented for each view. A segment from an earlier generation may be shared with a view, so
+   * it must be copied before a write.
+   */
   private final AtomicLong owner = new AtomicLong();
 
-  /** Tells keys apart. */
+  /** A hash function for encoded keys. */
   interface Hash {
     long of(byte[] from, int at, int length);
   }
 
-  /** Is shown a record where it lies: whatever it keeps of it, it copies. */
+  /**
+   * Decodes a record directly from the map's storage. Implementations must not keep a reference to
+   * the array.
+   */
   @FunctionalInterface
   public interface Reader<T extends @Nullable Object> {
-    /** The record is those bytes. */
+    /** Decodes the record in the given range of the array. */
     T read(byte[] from, int at, int length);
   }
 
-  /** Is shown a record that is about to go or to change. */
+  /** Receives the old bytes of a record just before the record is removed or replaced. */
   @FunctionalInterface
   public interface Gone {
-    /** Where nobody wants to see it. */
+    /** A listener that does nothing. */
     Gone UNSEEN = (from, at, length) -> {};
 
-    /** The record was those bytes. */
+    /** Called with the array range that holds the old record. */
     void was(byte[] from, int at, int length);
   }
 
   /**
-   * An empty one.
+   * Creates an empty map.
    *
-   * @param countedAt how many bytes of a key stand before the one that counts those behind it
+   * @param countedAt the number of key bytes that precede the key's length byte
    */
   public PackedMap(int countedAt) {
     this(countedAt, SipHash.OF_THIS_PROCESS);
@@ -65,17 +70,17 @@ public final class PackedMap {
     this.segments = new byte[][] {Segment.of(0, 0, 0)};
   }
 
-  /** How many records there are. */
+  /** Returns the number of records. */
   public int size() {
     return size;
   }
 
   /**
-   * Puts a record in the place of that with its key.
+   * Inserts a record, or replaces the record with the same key.
    *
-   * @param record begins with it
-   * @param gone is shown what was there, if that was another
-   * @return whether anything changed
+   * @param record an array that starts with the encoded record
+   * @param gone receives the replaced record, if that record was different
+   * @return whether the map changed
    */
   public boolean put(byte[] record, int length, Gone gone) {
     int keyLength = countedAt + 1 + (record[countedAt] & 0xFF);
@@ -100,10 +105,10 @@ public final class PackedMap {
   }
 
   /**
-   * Removes a record.
+   * Removes the record with the given key.
    *
-   * @param gone is shown it
-   * @return whether there was one
+   * @param gone receives the removed record
+   * @return whether the record existed
    */
   public boolean remove(byte[] key, Gone gone) {
     int keyHash = (int) hash.of(key, 0, key.length);
@@ -122,7 +127,7 @@ public final class PackedMap {
     return true;
   }
 
-  /** What a reader makes of the record of a key; null if there is none. */
+  /** Returns the record with the given key, decoded by {@code reader}, or null if there is none. */
   public <T> @Nullable T get(byte[] key, Reader<T> reader) {
     int keyHash = (int) hash.of(key, 0, key.length);
     byte[] segment = segments[place(keyHash)];
@@ -133,15 +138,18 @@ public final class PackedMap {
   }
 
   /**
-   * All records as they are: takes about 20 us for a million. Several threads may take one at the
-   * same time. Each segment is copied when it is changed for the first time after that.
+   * Returns a copy-on-write view of all records, in about 20 microseconds per million records.
+   * Several threads may call this method concurrently.
    */
   public PackedView view() {
     owner.incrementAndGet();
     return new PackedView(Arrays.copyOf(segments, count), size);
   }
 
-  /** With 2^n to 2^(n+1) segments, n or n + 1 bits of a key's hash say in which one it is. */
+  /**
+   * Returns the segment for a key hash. With 2^n to 2^(n+1) segments, the low n or n + 1 bits of
+   * the hash select the segment.
+   */
   private int place(int keyHash) {
     int half = Integer.highestOneBit(count);
     int place = keyHash & (2 * half - 1);
@@ -153,7 +161,10 @@ public final class PackedMap {
     return Segment.owner(segment) == own ? segment : Segment.copy(segment, own);
   }
 
-  /** Large records are not to make more segments than there are records. */
+  /**
+   * Splits or merges one segment if the average segment size requires it. Never splits into more
+   * segments than records.
+   */
   private void resize() {
     if (bytes > (long) count * SEGMENT_BYTES && count < size) {
       split();

@@ -4,12 +4,12 @@ import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The records of a {@link PackedMap} as they were at one moment. Immutable. */
+/** An immutable point-in-time view of the records of a {@link PackedMap}. */
 public final class PackedView {
   private final byte[][] segments;
   private final int size;
 
-  /** How many records are in the segments before each; made when it is first asked for. */
+  /** The index of the first record of each segment. Computed lazily. */
   private volatile int @Nullable [] before;
 
   PackedView(byte[][] segments, int size) {
@@ -17,22 +17,22 @@ public final class PackedView {
     this.size = size;
   }
 
-  /** How many records there are. */
+  /** Returns the number of records. */
   public int size() {
     return size;
   }
 
-  /** How many bytes the longest of its segments holds. */
+  /** Returns the number of record bytes in the fullest segment. */
   int longestSegment() {
     return Arrays.stream(segments).mapToInt(Segment::used).max().orElse(0);
   }
 
-  /** Before the first record. */
+  /** Returns a cursor that is positioned before the first record. */
   public Cursor cursor() {
     return new Cursor(0, -1);
   }
 
-  /** At a record, counted from 0 on in the order in which a cursor goes through them. */
+  /** Returns a cursor that is positioned at the given zero-based index in iteration order. */
   public Cursor cursor(int index) {
     Objects.checkIndex(index, size);
     int[] starts = before;
@@ -61,7 +61,7 @@ public final class PackedView {
     return starts;
   }
 
-  /** Goes through all records, and shows where each lies. Not thread-safe. */
+  /** Iterates over the encoded records without copying them. Not thread-safe. */
   public final class Cursor {
     private int segment;
     private int record;
@@ -71,7 +71,7 @@ public final class PackedView {
       this.record = record;
     }
 
-    /** Goes on to the next record; false if there is none. */
+    /** Advances to the next record, and returns false if there is none. */
     public boolean next() {
       record++;
       while (segment < segments.length && record == Segment.count(segments[segment])) {
@@ -81,17 +81,17 @@ public final class PackedView {
       return segment < segments.length;
     }
 
-    /** What the record is a part of: only to be read. */
+    /** Returns the array that contains the current record. The caller must not modify the array. */
     public byte[] bytes() {
       return segments[segment];
     }
 
-    /** Where the record begins. */
+    /** Returns the offset of the current record in {@link #bytes}. */
     public int at() {
       return Segment.at(segments[segment], record);
     }
 
-    /** How many bytes it has. */
+    /** Returns the length of the current record in bytes. */
     public int length() {
       return Segment.length(segments[segment], record);
     }

@@ -6,17 +6,15 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * Some dozens of records in one array, for what takes time is to reach memory that is in no cache:
+ * Operations on a segment: one byte array that holds a few dozen records, to minimise CPU cache
+ * misses. The layout, in native byte order, is {@code generation i64 | count i32 | slots | free
+ * space | records}.
  *
- * <pre>
- * owner i64 | count i32 | slots, each: half of its key's hash i32, end i32 | room | records
- * </pre>
+ * <p>Records are stored backwards from the end of the array. Each slot holds the low half of a
+ * key's hash (i32) and the record's distance from the end of the array (i32).
  *
- * The first record is the last in the array, and each other one is before the one before it; the
- * end that a slot tells is counted in bytes from the end of the array. Native byte order.
- *
- * <p>Methods that change a segment return it, or one that takes its place if it has to be longer or
- * shorter.
+ * <p>Methods that modify a segment return the segment, or a replacement array if the size had to
+ * change.
  */
 final class Segment {
   private static final VarHandle INT =
@@ -31,10 +29,10 @@ final class Segment {
   private Segment() {}
 
   /**
-   * An empty one.
+   * Allocates an empty segment.
    *
-   * @param records how many it is to take
-   * @param length how many bytes these have
+   * @param records the number of records to reserve space for
+   * @param length the total length of those records in bytes
    */
   static byte[] of(long owner, int records, int length) {
     byte[] segment = new byte[roomy(SLOTS_AT + records * SLOT_BYTES + length)];
@@ -42,12 +40,15 @@ final class Segment {
     return segment;
   }
 
-  /** With a sixth to spare: not each that comes later is to move all. */
+  /** Adds one sixth, so that not every insert reallocates the segment. */
   private static int roomy(int needed) {
     return needed + needed / 6;
   }
 
-  /** Of whom it is: see {@link PackedMap#view}. */
+  /**
+   * Returns the copy-on-write generation in which the segment was created; see {@link
+   * PackedMap#view}.
+   */
   static long owner(byte[] segment) {
     return (long) LONG.get(segment, 0);
   }
@@ -62,7 +63,7 @@ final class Segment {
     return (int) INT.get(segment, COUNT_AT);
   }
 
-  /** The lower half of the hash of a record's key. */
+  /** Returns the low 32 bits of the hash of a record's key. */
   static int hash(byte[] segment, int record) {
     return (int) INT.get(segment, SLOTS_AT + record * SLOT_BYTES);
   }
@@ -76,7 +77,6 @@ final class Segment {
     INT.set(segment, SLOTS_AT + record * SLOT_BYTES + Integer.BYTES, end);
   }
 
-  /** Where a record begins. */
   static int at(byte[] segment, int record) {
     return segment.length - end(segment, record);
   }
@@ -85,12 +85,12 @@ final class Segment {
     return end(segment, record) - end(segment, record - 1);
   }
 
-  /** How many bytes all records have. */
+  /** Returns the total length of the records, excluding the header and the slots. */
   static int used(byte[] segment) {
     return end(segment, count(segment) - 1);
   }
 
-  /** Which record begins with a key; -1 if none does. */
+  /** Returns the index of the record with the given key, or -1 if there is none. */
   static int find(byte[] segment, int hash, byte[] key, int keyLength) {
     int count = count(segment);
     for (int i = 0; i < count; i++) {
@@ -138,7 +138,10 @@ final class Segment {
     return sized(segment, count, used(segment));
   }
 
-  /** Makes a record longer or shorter, so that those behind it move. */
+  /**
+   * Changes a record's length by the given number of bytes, and shifts the later records
+   * accordingly.
+   */
   private static void move(byte[] segment, int record, int by) {
     if (by != 0) {
       int first = segment.length - used(segment);
@@ -149,7 +152,10 @@ final class Segment {
     }
   }
 
-  /** The same with room for so many records of so many bytes, and not much more. */
+  /**
+   * Returns the segment, or a resized copy if the segment would be too small or more than half
+   * empty with the given contents.
+   */
   private static byte[] sized(byte[] segment, int records, int length) {
     int needed = SLOTS_AT + records * SLOT_BYTES + length;
     if (needed <= segment.length && needed >= segment.length / 2) {

@@ -6,14 +6,14 @@ import java.nio.ByteOrder;
 import java.security.SecureRandom;
 
 /**
- * SipHash-1-3 (Aumasson and Bernstein, 2012), which finds no two inputs equal for those who do not
- * know its key: clients choose what is hashed here.
+ * SipHash-1-3 (Aumasson and Bernstein, 2012). Clients choose the hashed session keys, but cannot
+ * find collisions without the secret hash key.
  */
 final class SipHash implements PackedMap.Hash {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-  /** With a key that this process drew. */
+  /** The shared instance, whose key is chosen randomly once per process. */
   static final SipHash OF_THIS_PROCESS = ofThisProcess();
 
   private final long k0;
@@ -37,7 +37,8 @@ final class SipHash implements PackedMap.Hash {
     long v3 = k1 ^ 0x7465_6462_7974_6573L;
     int at = offset;
     int end = offset + length;
-    // One round for each word, the last of which holds the length, then three to end with.
+    // SipHash-1-3 runs one round per word, where the last word includes the length, and then three
+    // finalisation rounds.
     int rounds = length / Long.BYTES + 1 + 3;
     for (int round = 0; round < rounds; round++) {
       long word = 0;

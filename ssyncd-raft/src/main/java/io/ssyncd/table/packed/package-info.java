@@ -1,6 +1,6 @@
 /**
- * Records as bytes in few arrays, which the garbage collector does not walk one by one. Internal:
- * no API for programs.
+ * Stores records as bytes in a few large arrays, so that the garbage collector does not trace each
+ * record. Start with {@link PackedMap}. This package is internal.
  *
  * <p>Keys are hashed with SipHash and a per-process secret, because clients choose the keys and
  * must not be able to cause collisions. Every access decodes a new record object, so callers should

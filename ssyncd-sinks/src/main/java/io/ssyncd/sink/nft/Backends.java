@@ -15,23 +15,26 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Where clients may be sent, by the sets that the rules ask. */
+/** Reads the nftables sets that list the valid backends for each map ({@code nft.backends}). */
 final class Backends {
   private static final Predicate<Bytes> ALL = data -> true;
 
   private final Map<String, String> sets;
 
   /**
-   * @param sets by globs of maps
+   * Creates the lookup.
+   *
+   * @param sets maps each glob of map names to the name of its backend set
    */
   Backends(Map<String, String> sets) {
     this.sets = sets;
   }
 
   /**
-   * What a map's elements may have for data; anything if no set is named, or it cannot be asked.
+   * Returns a predicate that accepts the map values that are valid backends. It accepts everything
+   * if no backend set is configured or the set is unusable.
    *
-   * @param tally is told why it cannot
+   * @param tally receives a note if the set is unusable
    */
   Predicate<Bytes> of(MapShape map, NftMaps maps, ScopeReport.Tally tally) throws IOException {
     String name = set(map.name());
@@ -67,14 +70,20 @@ final class Backends {
     return set.filter(unused -> known.isEmpty()).map(MapShape::name);
   }
 
-  /** A set of backends needs no timeout, but single keys. */
+  /**
+   * Returns why the set cannot serve as the map's backend set, or empty if it can. Its keys must
+   * have the map's value type and must not be intervals. No timeout is required.
+   */
   private static Optional<String> objection(MapShape set, MapShape map) {
     return set.key().equals(map.data())
         ? Optional.of("its keys are intervals").filter(unused -> set.intervals())
         : Optional.of("its keys have the type " + set.key() + ", not " + map.data());
   }
 
-  /** That of the longest glob that fits: it says most of the map. */
+  /**
+   * Returns the backend set of the longest, and thus most specific, glob that matches the map.
+   * Returns null if none matches.
+   */
   private @Nullable String set(String map) {
     return sets.entrySet().stream()
         .filter(each -> new MapGlobs(List.of(each.getKey())).match(map))

@@ -14,8 +14,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether what a write could not do is still in the way: a follower may not write again for months,
- * while operators clear maps and load rules. Thread-safe.
+ * Checks whether the cause of an earlier nftables write warning still exists. A follower may not
+ * write again for months, while operators clear maps and load rules. Thread-safe.
  */
 final class Causes {
   static final String MISSING = WarningCatalogue.NFT_MAP_MISSING.code();
@@ -23,7 +23,7 @@ final class Causes {
   static final String FULL = WarningCatalogue.NFT_MAP_FULL.code();
   static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
 
-  /** From so many hundredths of a map's size on it is called full. */
+  /** A map counts as nearly full at this percentage of its size. */
   private static final int NEARLY = 90;
 
   private final SharedMaps maps;
@@ -35,17 +35,17 @@ final class Causes {
     this.scopes = scopes;
   }
 
-  /** A write begins, of what {@code table} holds. */
+  /** Remembers the replicated state for later checks. Called at the start of each write. */
   void of(TableView table) {
     cluster = table;
   }
 
-  /** Whether a map has little room left beside so many elements. */
+  /** Returns whether the given number of elements would fill at least 90% of the map. */
   static boolean isNearlyFull(MapShape map, long elements) {
     return map.size() > 0 && elements * 100 >= (long) map.size() * NEARLY;
   }
 
-  /** Whether the cause of a warning is gone. */
+  /** Returns whether the cause of the given warning for the given map no longer exists. */
   boolean isOver(String code, String map) {
     TableView held = cluster;
     if (held == null) {
@@ -60,7 +60,7 @@ final class Causes {
         || code.equals(FULL) && find(map).filter(now -> !isNearlyFull(now, count)).isPresent();
   }
 
-  /** Whether nothing is left of what a report complains of. */
+  /** Returns whether all problems in a write report have since been resolved. */
   boolean isOver(ScopeReport report) {
     TableView held = cluster;
     if (held == null || report.complete()) {
@@ -73,10 +73,10 @@ final class Causes {
   }
 
   /**
-   * Warns of maps that are not there though the cluster has elements for them, before a promotion
-   * finds out.
+   * Returns a warning if maps with replicated elements do not exist on this host, so that operators
+   * learn of it before a failover.
    *
-   * @param before what was found last: kept while the maps are written
+   * @param before the previous result, which is returned if the maps cannot be queried right now
    */
   Optional<Warning> missing(TableView held, Optional<Warning> before) {
     return maps.ask(in -> missing(in, held), before);

@@ -12,25 +12,31 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The records of a map that a write has to look at: all, or those that changed since the last one.
+ * The records that a write to an nftables map must process: either all of them, or those that
+ * changed since the last write.
  *
- * @param now those that the cluster has
- * @param gone those that it had; empty if the whole map is to be looked at
- * @param same how many others it has, which are in place
+ * @param now the replicated records to process
+ * @param gone the keys deleted since the last write; an empty Optional means that the entire map
+ *     must be scanned
+ * @param same the number of other records, which are already in the map
  */
 record ChangedRecords(Collection<SessionRecord> now, Optional<List<OpaqueKey>> gone, int same) {
-  /** Where more than one of so many changed, it costs less to look at the whole map. */
+  /**
+   * If more than one in this many records changed, listing the entire map is cheaper than
+   * individual lookups.
+   */
   private static final int SHARE = 2 * MapWrite.LOOKUP;
 
-  /** All of them. */
+  /** Returns a selection of all records, which makes the write scan the entire map. */
   static ChangedRecords all(Collection<SessionRecord> now) {
     return new ChangedRecords(now, Optional.empty(), 0);
   }
 
   /**
-   * What changed.
+   * Returns the records that changed since the last write, or all records if a full scan is
+   * cheaper.
    *
-   * @param before what the last write left in place; empty if that is not known
+   * @param before the records that the last write left in the map, or empty if they are unknown
    */
   static ChangedRecords since(
       Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> now) {
@@ -55,7 +61,7 @@ record ChangedRecords(Collection<SessionRecord> now, Optional<List<OpaqueKey>> g
         : new ChangedRecords(changed, Optional.of(gone), now.size() - changed.size());
   }
 
-  /** Records by their keys. */
+  /** Indexes the records by key. */
   static Map<SessionKey, SessionRecord> byKey(List<SessionRecord> records) {
     Map<SessionKey, SessionRecord> byKey = new HashMap<>(records.size() * 2);
     records.forEach(each -> byKey.put(each.key(), each));

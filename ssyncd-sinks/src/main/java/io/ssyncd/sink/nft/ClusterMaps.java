@@ -12,7 +12,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** What the cluster has for which map: records of the map, and those of xt_recent tables. */
+/**
+ * Determines which replicated records belong in which nftables map. A map receives its own records,
+ * and the entries of the xt_recent tables that {@code nft.from-recent} assigns to it.
+ */
 final class ClusterMaps {
   private final NftConfig config;
   private final Map<String, RecentClients> recent;
@@ -25,12 +28,18 @@ final class ClusterMaps {
                 Collectors.toMap(Map.Entry::getKey, each -> new RecentClients(each.getValue())));
   }
 
-  /** Whose clients belong into a map as well. */
+  /**
+   * Returns the converter for the xt_recent tables that {@code nft.from-recent} assigns to the map,
+   * if any.
+   */
   Optional<RecentClients> recent(String map) {
     return Optional.ofNullable(recent.get(map));
   }
 
-  /** The other maps that clients of the same tables belong into: of the other address family. */
+  /**
+   * Returns the other maps that are filled from the same xt_recent tables, typically for the other
+   * IP version.
+   */
   List<String> siblings(String map) {
     return recent.entrySet().stream()
         .filter(each -> !each.getKey().equals(map))
@@ -39,12 +48,12 @@ final class ClusterMaps {
         .toList();
   }
 
-  /** Whether a map is one that this host keeps. */
+  /** Returns whether {@code nft.maps} includes the map. */
   boolean selects(String map) {
     return config.maps().match(map);
   }
 
-  /** The maps that records of a scope belong into. */
+  /** Returns the maps into which the records of the given map or xt_recent table are written. */
   Set<Scope> of(Scope scope) {
     if (scope.kind() == Kind.NFT) {
       return Set.of(scope);
@@ -55,7 +64,9 @@ final class ClusterMaps {
         .collect(Collectors.toSet());
   }
 
-  /** The maps of this host for which the cluster holds something. */
+  /**
+   * Returns the names of the maps that {@code nft.maps} includes and that have replicated records.
+   */
   Set<String> held(TableView cluster) {
     Set<Scope> maps = new HashSet<>();
     cluster.counts().keySet().forEach(scope -> maps.addAll(of(scope)));
@@ -65,7 +76,10 @@ final class ClusterMaps {
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  /** How many records belong into a map; a client of two tables counts twice. */
+  /**
+   * Returns the number of replicated records for a map. A client that is in two xt_recent tables
+   * counts twice.
+   */
   int count(String map, TableView cluster) {
     return cluster.counts().getOrDefault(new Scope(Kind.NFT, map), 0)
         + recent(map).map(clients -> clients.count(cluster)).orElse(0);

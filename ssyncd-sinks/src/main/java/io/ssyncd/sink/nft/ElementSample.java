@@ -15,15 +15,21 @@ import java.util.OptionalLong;
 import java.util.stream.Stream;
 
 /**
- * Some of the elements that writes left in one map. Looking them up reveals that the map was
- * flushed or lost elements, at a fraction of the cost of a listing. Guarded by the lock of {@link
- * SharedMaps}.
+ * A sample of the elements that ssyncd wrote to one nftables map. Looking them up reveals that the
+ * map was flushed or lost elements, at a fraction of the cost of listing the map. Guarded by the
+ * lock of {@link SharedMaps}.
  */
 final class ElementSample {
-  /** A larger map is sampled. The complete write of each minute repairs what the sample misses. */
+  /**
+   * The maximum sample size. The full write that runs every minute repairs losses outside the
+   * sample.
+   */
   static final int MAX_SIZE = 4096;
 
-  /** An element that expires this soon is not looked up, because it may be gone for that reason. */
+  /**
+   * An element that expires within this time is not looked up, because its absence could be normal
+   * expiry.
+   */
   private static final long EXPIRY_MARGIN_MS = 2_000;
 
   /** The expiry time of each key. The key that was verified longest ago comes first. */

@@ -8,24 +8,26 @@ import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftEntry;
 
-/** Elements in words. */
+/** Formats nftables map elements for messages and command output. */
 final class ElementText {
   private ElementText() {}
 
-  /** What a record says of its client: {@code -> 0x200, 97 s left}. */
+  /** Formats an element's value and remaining lifetime, such as {@code -> 0x200, 97 s left}. */
   static String value(FieldTypes type, Bytes data, long endMs, long nowMs) {
     String to = type.equals(FieldTypes.NONE) ? "" : "-> " + type.text(data) + ", ";
     long seconds = Math.abs(endMs - nowMs) / 1_000;
     return to + (endMs > nowMs ? seconds + " s left" : "expired " + seconds + " s ago");
   }
 
-  /** The same of an element of a map. */
+  /**
+   * Formats the value and remaining lifetime of an element that is in the kernel's representation.
+   */
   static String value(MapShape map, Element of) {
     return value(
         map.data(), map.data().swapMarks(of.data()), of.endMs(), System.currentTimeMillis());
   }
 
-  /** The key of a record, as nft writes it; hexadecimal digits if its type is not known. */
+  /** Formats a record's key as nft prints it, or in hexadecimal if the key's type is unknown. */
   static String key(SessionKey of) {
     return of instanceof OpaqueKey its
         ? NftEntry.keyType(of)
@@ -34,12 +36,12 @@ final class ElementText {
         : "";
   }
 
-  /** What a map is declared as: {@code ipv4_addr : mark}. */
+  /** Formats a map's declared type, such as {@code ipv4_addr : mark}. */
   static String type(FieldTypes key, FieldTypes data) {
     return data.equals(FieldTypes.NONE) ? "a set of " + key : key + " : " + data;
   }
 
-  /** An element of a map: {@code 10.0.0.1 -> 0x200, 97 s left}. */
+  /** Formats a complete element, such as {@code 10.0.0.1 -> 0x200, 97 s left}. */
   static String of(MapShape map, Element its) {
     return map.key().text(map.key().swapMarks(its.key())) + " " + value(map, its);
   }

@@ -17,23 +17,38 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes a map while packets do: a chunk at a time, each in one transaction. What the kernel
- * refuses was changed since it was looked at, so the chunk is looked at and decided anew.
+ * Writes to an nftables map that packets modify concurrently. Each chunk of elements is one
+ * transaction. If the kernel rejects a chunk because an element changed since it was read, the
+ * chunk is read again and retried.
  */
 final class ElementWriter {
-  /** Elements between two looks at the fence: some milliseconds. */
+  /**
+   * The number of elements per transaction. A chunk takes a few milliseconds, and the leadership
+   * fence is checked before each.
+   */
   static final int CHUNK = 500;
 
-  /** An end may be off by so much: the kernel counts in ticks, and a look takes its time. */
+  /**
+   * The tolerance for comparing expiry times, because the kernel counts in ticks and a lookup takes
+   * time.
+   */
   static final long SLACK_MS = 50;
 
-  /** How often an element is sent at most: the last times alone. */
+  /**
+   * The maximum number of attempts per element. Each retry halves the batch, so the last attempts
+   * send the element alone.
+   */
   private static final int TRIES = 20;
 
-  /** The ends of what took longer to send are looked at again. */
+  /**
+   * If a write takes longer than this, the expiry times of its elements are checked and corrected.
+   */
   private static final long SLOW_MS = 20;
 
-  /** After this many single elements were refused without a reason, the map is at fault. */
+  /**
+   * The write fails for the entire map after the kernel has rejected this many single elements in a
+   * row without a specific reason.
+   */
   private static final int MAX_REFUSED_IN_A_ROW = 8;
 
   private final NftMaps maps;
@@ -53,7 +68,9 @@ final class ElementWriter {
   private int refusedInARow;
 
   /**
-   * @param there the elements that are there, by their keys, as far as they were looked at
+   * Creates a writer for one map.
+   *
+   * @param there the elements known to be in the map, by key; the writer updates this collection
    */
   ElementWriter(NftMaps maps, MapShape map, WriteOrder.Fence fence, Map<Bytes, Element> there) {
     this.maps = maps;
@@ -62,34 +79,38 @@ final class ElementWriter {
     this.there = there;
   }
 
-  /** What went in; a packet may have changed it since. */
+  /** Returns the elements that were written. Packets may have changed them since. */
   List<Element> written() {
     return written;
   }
 
-  /** What did not, and why. */
+  /** Returns the elements that could not be written, each with the reason. */
   Map<Element, String> failed() {
     return failed;
   }
 
-  /** How many packets had put there by their turn. */
+  /**
+   * Returns the number of elements that were skipped because packets had already added or refreshed
+   * them.
+   */
   int inPlace() {
     return inPlace;
   }
 
-  /** How many had no time left by their turn. */
+  /** Returns the number of elements that expired before they could be written. */
   int expired() {
     return expired;
   }
 
-  /** For how many there was no room. */
+  /** Returns the number of elements that were not written because the map was full. */
   int full() {
     return full;
   }
 
   /**
-   * Whether an element is as the cluster has it, or newer: then traffic was here, and its backend
-   * is the right one whatever the cluster says. One that never ends is configuration.
+   * Returns whether the kernel's element expires no earlier than the replicated one. A later expiry
+   * means that the client used this host more recently, so the local backend wins. An element
+   * without a timeout is static configuration and is always kept.
    */
   static boolean isInPlace(Element wanted, Element there) {
     long slack = there.data().equals(wanted.data()) ? SLACK_MS : 0;
@@ -97,9 +118,10 @@ final class ElementWriter {
   }
 
   /**
-   * Puts elements in, in this order.
+   * Writes the elements in the given order.
    *
-   * @param traffic whether packets may come: what is to be replaced is looked at once more
+   * @param traffic whether packets may be modifying the map; if so, existing elements are read
+   *     again just before they are replaced
    */
   void put(List<Element> elements, boolean traffic)
       throws IOException, InterruptedException, FencedException {
@@ -114,7 +136,10 @@ final class ElementWriter {
     }
   }
 
-  /** What is refused is sent in halves: less happens to a small piece after a look at it. */
+  /**
+   * Writes one batch. A rejected batch is retried in halves, because a smaller batch is less likely
+   * to conflict with packets.
+   */
   private void put(List<Element> some, int tries)
       throws IOException, InterruptedException, FencedException {
     if (some.isEmpty()) {
@@ -142,8 +167,9 @@ final class ElementWriter {
   }
 
   /**
-   * Of what took long to send, the time that is left was counted too early. An element that lives
-   * longer by more than that was seen by a packet since, and is left as it is.
+   * Rewrites elements that expire too late because a slow write delayed the start of their timeout.
+   * An element whose excess is larger than that delay was refreshed by a packet, and is left
+   * unchanged.
    */
   private void shorten(List<Element> sent, long tookMs)
       throws IOException, InterruptedException, FencedException {
@@ -176,7 +202,7 @@ final class ElementWriter {
     return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
   }
 
-  /** Takes elements out; says how many were there. */
+  /** Deletes the elements with the given keys, and returns how many of them existed. */
   int remove(Collection<Bytes> keys) throws IOException, InterruptedException, FencedException {
     List<Bytes> all = List.copyOf(keys);
     int gone = 0;
@@ -200,7 +226,7 @@ final class ElementWriter {
     return gone;
   }
 
-  /** Looks what has become of these. */
+  /** Looks up the given keys in the kernel and updates the cached elements. */
   void look(Collection<Bytes> keys) throws IOException {
     if (!keys.isEmpty()) {
       List<Element> found = maps.get(map, keys);
@@ -214,8 +240,8 @@ final class ElementWriter {
   }
 
   /**
-   * Those that are still to be written: first those that are there, for they need no room, and what
-   * comes before them in a transaction could take the room that they have.
+   * Returns the elements that still need writing. Replacements come first, because new elements
+   * earlier in the transaction could otherwise take their space in a full map.
    */
   private List<Element> due(List<Element> some) {
     long now = System.currentTimeMillis();
@@ -270,11 +296,11 @@ final class ElementWriter {
   }
 
   /**
-   * Finds the element behind a refusal that names none. Kernels without commit b53c11664250 (2022)
-   * never name it. The caller halves the write until one element remains.
+   * Determines the rejected element when the kernel's error does not identify it, as on kernels
+   * without commit b53c11664250 (2022). The caller halves the batch until one element remains.
    *
-   * @return null if the write had several elements
-   * @throws IOException if the kernel apparently refuses every element of this map
+   * @return the element's key, or null if the batch had several elements
+   * @throws IOException if the kernel appears to reject every element of this map
    */
   private @Nullable Bytes inferRefusedKey(List<Element> sent, Refusal.Why why) throws IOException {
     if (sent.size() > 1) {

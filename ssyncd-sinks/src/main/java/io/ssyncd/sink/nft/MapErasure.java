@@ -24,9 +24,12 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes elements out of maps because an operator wants them gone, whoever put them there. */
+/**
+ * Deletes elements from nftables maps at an operator's request, whether ssyncd or a packet added
+ * them.
+ */
 final class MapErasure {
-  /** Emptying a map fails when this many listings have shown elements to delete. */
+  /** Clearing a map fails if elements remain after this many rounds of listing and deleting. */
   private static final int MAX_DELETE_ROUNDS = 20;
 
   /**
@@ -45,10 +48,11 @@ final class MapErasure {
   }
 
   /**
-   * Empties maps of what expires; who comes meanwhile stays.
+   * Deletes all elements that have a timeout from the maps. Elements that packets add or refresh in
+   * the meantime are kept.
    *
-   * @return how many elements each of them lost
-   * @throws IOException if one kept some; says which, when all had their turn
+   * @return the number of deleted elements per map
+   * @throws IOException if a map could not be cleared; thrown after all maps were tried
    */
   SortedMap<Scope, Integer> clear(Collection<MapShape> all)
       throws IOException, InterruptedException, FencedException {
@@ -97,10 +101,10 @@ final class MapErasure {
   }
 
   /**
-   * Takes out the elements of some records; those of maps that are not there are passed over.
+   * Deletes the elements with the given keys. Maps that do not exist are skipped.
    *
-   * @return how many went
-   * @throws IOException if a map kept some; says which, when all had their turn
+   * @return the number of deleted elements
+   * @throws IOException if a deletion failed; thrown after all maps were tried
    */
   int forget(Collection<SessionKey> keys)
       throws IOException, InterruptedException, FencedException {

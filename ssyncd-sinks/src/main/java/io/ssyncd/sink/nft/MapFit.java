@@ -18,7 +18,10 @@ final class MapFit {
   /** The number of records whose type is compared. The records of a map normally share one type. */
   private static final int TYPE_SAMPLE = 64;
 
-  /** The leader needs a moment to replicate a deletion, so a full map may have more records. */
+  /**
+   * The record count may exceed the map's size by this percentage, because deletions from a full
+   * map take a moment to replicate.
+   */
   private static final int TOLERANCE_PERCENT = 1;
 
   /** The inputs of a check that found no problem. */
@@ -51,7 +54,7 @@ final class MapFit {
     return result;
   }
 
-  /** Forgets all other maps. */
+  /** Discards the cached results for all maps except the given ones. */
   void retain(Set<String> maps) {
     passed.keySet().retainAll(maps);
   }
@@ -75,7 +78,10 @@ final class MapFit {
         .orElse(Readiness.READY);
   }
 
-  /** Unexpired records exceed the size only if the leader's map is larger than this one. */
+  /**
+   * Checks that the unexpired records fit into the map. They can exceed its size only if the
+   * leader's map is larger.
+   */
   private static Readiness checkSize(MapShape map, List<SessionRecord> records) {
     long limit = map.size() * (100L + TOLERANCE_PERCENT) / 100;
     if (map.size() == 0 || records.size() <= limit) {

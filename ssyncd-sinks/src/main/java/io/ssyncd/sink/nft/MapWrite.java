@@ -21,15 +21,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings one map to what the cluster has for it: what is missing there or older is written, the
- * latest end first, and read back. What the cluster let go of after its last packet here goes;
- * other elements that it does not know stay.
+ * Synchronizes one nftables map with the replicated state. Missing and outdated elements are
+ * written, latest expiry first, and then verified. An element is removed if it was deleted from the
+ * replicated state after its last local packet. Other elements that exist only locally are kept.
  */
 final class MapWrite {
-  /** One lookup costs as much as listing so many elements. */
+  /** Looking up one element costs about as much as listing this many elements. */
   static final int LOOKUP = 5;
 
-  /** How often what seems to be off is looked at again. */
+  /**
+   * How often an element that does not match after the write is read again before it counts as a
+   * mismatch.
+   */
   private static final int LOOKS = 3;
 
   private final NftMaps maps;
@@ -39,7 +42,7 @@ final class MapWrite {
   private final Predicate<Bytes> seen;
   private final ScopeReport.Tally tally;
 
-  /** The elements that are there, by their keys. */
+  /** The elements that were found in the kernel's map, by key. */
   private final Map<Bytes, Element> there;
 
   private final List<Element> writes = new ArrayList<>();
@@ -47,8 +50,10 @@ final class MapWrite {
   private int takenOut;
 
   /**
-   * @param seen whether the source has seen an element there of late, and speaks: if it is gone
-   *     somebody took it out
+   * Prepares the write of one map.
+   *
+   * @param seen tests whether the running poller saw a key in its last scan; if such a key is now
+   *     missing, it was deleted locally
    */
   MapWrite(
       NftMaps maps,
@@ -67,10 +72,10 @@ final class MapWrite {
   }
 
   /**
-   * Writes, or says what a write would do.
+   * Performs the write, or only reports the planned changes in a dry run.
    *
-   * @param backends whether clients may be sent to these data
-   * @return how many elements the map has then, at most
+   * @param backends tests whether a map value is a valid backend
+   * @return an upper bound on the number of elements in the map afterwards
    */
   int run(Predicate<Bytes> backends) throws IOException, InterruptedException, FencedException {
     ElementWriter writer = new ElementWriter(maps, map, order.fence(), there);
@@ -85,7 +90,7 @@ final class MapWrite {
     if (order.dryRun()) {
       return foresee();
     }
-    // Who came back since the look stays.
+    // Read the elements again, and keep those whose client has returned since the first read.
     writer.look(dropped);
     dropped.removeIf(
         key -> {
@@ -106,12 +111,18 @@ final class MapWrite {
     return there.size();
   }
 
-  /** Adds what this write left in place to the sample, and takes out what it removed. */
+  /**
+   * Adds the replicated elements that are now in the map to the sample, and removes the deleted
+   * ones from it.
+   */
   void update(ElementSample sample) {
     sample.update(there.values().stream().filter(each -> wanted.has(each.key())), dropped);
   }
 
-  /** What a write would find: who is there already needs no room. */
+  /**
+   * Reports the expected result of a dry run, and returns the number of elements that the map would
+   * need to hold. Replacing an existing element needs no free space.
+   */
   private int foresee() {
     int staying = there.size() - dropped.size();
     int missing = (int) writes.stream().filter(this::isNew).count();
@@ -130,7 +141,10 @@ final class MapWrite {
         + " elements, so ssyncd writes only the elements that expire last";
   }
 
-  /** A listing may miss elements that are there: who seems to be taken out is asked for. */
+  /**
+   * Reads the map's current elements. A listing can miss elements, so keys that appear to have been
+   * deleted are also looked up individually.
+   */
   private void look(ElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keys();
     if (keys.isPresent()) {
@@ -167,7 +181,8 @@ final class MapWrite {
       } else if (here == null && seen.test(each.key())) {
         takenOut++;
       } else if (here == null && wanted.isDeletedMeanwhile(each, now)) {
-        // The source forgets a key once its deletion is committed, so this check must come second.
+        // The poller forgets a key once its deletion is committed, so this check must follow the
+        // check of the poller's keys.
         tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(
@@ -204,7 +219,11 @@ final class MapWrite {
     }
   }
 
-  /** Whether the cluster let go of it; while the source speaks, this map is the truth. */
+  /**
+   * Returns whether a local element should be removed because it was deleted from the replicated
+   * state. An element that the running poller has seen is kept, because the local map is then
+   * authoritative.
+   */
   private boolean isDropped(Element here) {
     return !seen.test(here.key()) && wanted.isDropped(here, System.currentTimeMillis());
   }
@@ -223,7 +242,10 @@ final class MapWrite {
             + ") is older than the replicated one";
   }
 
-  /** Packets go on all the while: what they made of an element since is no mismatch. */
+  /**
+   * Verifies the written elements. An element that a packet has refreshed since the write does not
+   * count as a mismatch.
+   */
   private void readBack(ElementWriter writer) throws IOException {
     List<Element> written = writer.written();
     if (wanted.keys().isPresent() || written.size() * LOOKUP < there.size()) {
@@ -232,7 +254,8 @@ final class MapWrite {
       there.clear();
       maps.list(map, each -> there.put(each.key(), each));
     }
-    // On a busy host the time of a look may be off: a second one is on the safe side.
+    // On a busy host, a slow lookup can distort the computed expiry time, so read apparent
+    // mismatches again.
     for (int looks = 0; looks < LOOKS; looks++) {
       List<Bytes> off =
           written.stream().filter(each -> !isInPlace(each)).map(Element::key).toList();

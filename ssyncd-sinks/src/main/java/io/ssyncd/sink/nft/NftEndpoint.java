@@ -27,9 +27,12 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.stream.Stream;
 
-/** This host's nftables maps: source and sink. */
+/** Combines the reading and writing of this host's nftables maps with their readiness check. */
 public final class NftEndpoint implements Endpoint {
-  /** Without netlink, each check runs the nft program several times. */
+  /**
+   * The readiness check interval when netlink is unavailable. It is longer because each check then
+   * runs the nft program several times.
+   */
   private static final Duration PROGRAM_INTERVAL = Duration.ofSeconds(5);
 
   private final NftSource source;
@@ -38,12 +41,12 @@ public final class NftEndpoint implements Endpoint {
   private final NftReadiness check;
   private final ReadinessPoller readiness;
 
-  /** The maps of the running kernel. */
+  /** Creates an endpoint for the maps of the running kernel. */
   public NftEndpoint(NftConfig config) {
     this(config, HostMaps::open);
   }
 
-  /** The maps that {@code opener} opens. */
+  /** Creates an endpoint that accesses the maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedMaps(opener);
     WrittenMaps written = new WrittenMaps(maps);
@@ -109,7 +112,10 @@ public final class NftEndpoint implements Endpoint {
     sink.compare(table);
   }
 
-  /** Unless a write, or the source, has said so. */
+  /**
+   * Returns a warning about missing maps, unless a write or the poller has already raised the same
+   * warning.
+   */
   @Override
   public Optional<Warning> unprepared() {
     return sink.lacking()
@@ -129,7 +135,7 @@ public final class NftEndpoint implements Endpoint {
     return source.figures();
   }
 
-  /** Stops the source; the kernel notices nothing. */
+  /** Stops polling and closes the connections to nftables. The kernel's maps are left unchanged. */
   @Override
   public void close() {
     readiness.close();

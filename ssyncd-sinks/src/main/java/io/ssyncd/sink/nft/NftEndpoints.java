@@ -20,15 +20,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Opens the one feed of nftables maps. */
+/** The factory for the single endpoint that handles all configured nftables maps. */
 public final class NftEndpoints implements EndpointFactory {
   private final NftConfig config;
   private final List<Warning> objections;
 
   /**
-   * For maps as configured.
+   * Creates a factory for the given settings.
    *
-   * @param objections what is odd in how they are
+   * @param objections warnings about questionable settings
    */
   public NftEndpoints(NftConfig config, List<Warning> objections) {
     this.config = config;
@@ -51,7 +51,7 @@ public final class NftEndpoints implements EndpointFactory {
     return new NftEndpoint(config);
   }
 
-  /** Which maps, and how they are read. */
+  /** Returns the settings that select the maps and control their polling. */
   public NftConfig config() {
     return config;
   }

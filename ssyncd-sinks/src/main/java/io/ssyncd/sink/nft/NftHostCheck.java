@@ -16,8 +16,8 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Compares the {@code nft} section with this host before the daemon starts. Unlike {@link
- * NftReadiness}, it does not know the cluster's records, and it lists every problem.
+ * Checks the {@code nft} configuration section against this host before the daemon starts. Unlike
+ * {@link NftReadiness}, it does not know the replicated records, and it lists every problem.
  */
 record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) {
 
@@ -55,7 +55,10 @@ record NftHostCheck(NftConfig config, MapsOpener opener, Forwarding forwarding) 
     return all;
   }
 
-  /** Returns {@code FAMILY TABLE} of each selected map. */
+  /**
+   * Returns the nftables tables that contain the selected maps, each in the form {@code FAMILY
+   * TABLE}.
+   */
   private Set<String> farmTables(Set<String> names) {
     return names.stream()
         .filter(config.maps()::match)

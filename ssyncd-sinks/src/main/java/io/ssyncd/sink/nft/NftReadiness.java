@@ -33,11 +33,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks that this host's nftables could serve the replicated farms. It has its own netlink socket,
- * so that a long write does not delay it, and it reads the ruleset again only after a change.
+ * Checks that this host's nftables could serve the replicated farms. The check has its own netlink
+ * socket, so that a long write does not delay it, and it reads the ruleset again only after a
+ * change.
  *
- * <p>A map is expected if {@code nft.maps} names it in full, or selects it while the cluster has
- * records for it. At least one selected map must exist.
+ * <p>A map is expected if {@code nft.maps} names it literally, or matches it by glob while the
+ * cluster has records for it. At least one selected map must exist.
  */
 final class NftReadiness implements ReadinessPoller.Check {
   private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
@@ -54,7 +55,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private boolean unreadable;
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  // The ruleset as of this generation.
+  // The following fields cache the nftables ruleset as of this generation number.
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<TableRules>> rules = new HashMap<>();
@@ -63,7 +64,8 @@ final class NftReadiness implements ReadinessPoller.Check {
   /**
    * Creates the check.
    *
-   * @param recentTables this host's xt_recent tables, which show that it has not been migrated yet
+   * @param recentTables this host's xt_recent tables, whose presence shows that a farm has not yet
+   *     been migrated from iptables
    */
   NftReadiness(
       NftConfig config, MapsOpener opener, Forwarding forwarding, TableFiles recentTables) {
@@ -82,7 +84,8 @@ final class NftReadiness implements ReadinessPoller.Check {
       readRuleset();
     } catch (IOException e) {
       close();
-      // Reasons are public, so only the log gets the error.
+      // Only the log gets the error details, because readiness reasons are visible to unprivileged
+      // users.
       if (!unreadable) {
         log.warn("nftables cannot be read, so this member is not ready: {}", e.toString());
       }
@@ -130,7 +133,8 @@ final class NftReadiness implements ReadinessPoller.Check {
   private Readiness check(MapShape map, Set<String> held, TableView table) throws IOException {
     boolean hasRecords = held.contains(map.name());
     if (map.objection().isPresent()) {
-      // A glob may also match sets that are configuration.
+      // A glob may also match static configuration sets. Those are no problem unless they have
+      // records or are named literally.
       return hasRecords || config.maps().unfit(others(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
@@ -176,8 +180,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !active.dnat4());
-    // Dual-stack rules are often loaded on hosts that serve one family. So a family counts only if
-    // it has clients; while the table has none at all, IPv4 is assumed.
+    // Dual-stack rules are often loaded on hosts that serve one IP version. Forwarding is therefore
+    // required only for a version that has clients. If the table has no clients at all, IPv4 is
+    // assumed.
     boolean inUse =
         held.contains(map.name())
             || (held.stream().noneMatch(other -> table(other).equals(table))
@@ -191,7 +196,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     return Readiness.READY;
   }
 
-  /** Returns the tables of {@code nft.from-recent} whose farm still has its iptables rules here. */
+  /**
+   * Returns the nftables tables in {@code nft.from-recent} whose farm still has its iptables rules
+   * on this host.
+   */
   private Set<String> unmigratedTables() throws IOException {
     if (config.fromRecent().isEmpty()) {
       return Set.of();
@@ -248,8 +256,9 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns the rules that only the other members can show to be needed. A farm may use direct
-   * server return, have its responses routed back, or serve one address family. For any thread.
+   * Returns which optional rules exist on this host, for comparison with the other members. A
+   * missing rule is no fault in itself, because a farm may use direct server return, have its
+   * responses routed back, or serve one IP version. May be called from any thread.
    */
   Map<String, Boolean> optionalParts() {
     return optionalParts;
@@ -259,7 +268,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     return active.usedMaps().contains(map.substring(table(map).length() + 1));
   }
 
-  /** Returns {@code FAMILY TABLE} of a map's name. */
+  /** Returns the {@code FAMILY TABLE} prefix of a full map name. */
   private static String table(String map) {
     int end = map.indexOf(' ', map.indexOf(' ') + 1);
     return end < 0 ? map : map.substring(0, end);

@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** Reads {@code nft}: maps of nftables. */
+/**
+ * Parses the {@code nft} section of the configuration, which selects the nftables maps to
+ * replicate.
+ */
 public final class NftSection {
   static final String NO_MAPS =
       "nft.maps must list the maps that hold sticky sessions, for example maps = [\"inet shop"
@@ -22,13 +25,16 @@ public final class NftSection {
 
   private static final String FAMILIES = "ip, ip6, inet, arp, bridge or netdev";
 
-  /** A name of nftables, or a glob of one. */
+  /** Matches an nftables identifier, which may contain glob wildcards. */
   private static final String NAME = "[\\w./\\\\*?-]+";
 
   private static final Pattern GLOB =
       Pattern.compile("(ip|ip6|inet|arp|bridge|netdev|\\w*[*?][\\w*?]*) " + NAME + " " + NAME);
 
-  /** The digits are those of a mark. */
+  /**
+   * Matches an xt_recent table pattern that contains {@code 0x*}. The wildcard stands for a
+   * backend's firewall mark in hexadecimal.
+   */
   private static final Pattern RECENT = Pattern.compile("[^*?]*0x\\*[^*?]*");
 
   private NftSection() {}
@@ -38,7 +44,7 @@ public final class NftSection {
     OFF
   }
 
-  /** What opens the maps. */
+  /** Parses the section and returns the endpoint factory for the configured maps. */
   public static NftEndpoints read(KindSettings nft) {
     List<String> globs = nft.strings("maps", List.of());
     if (globs.isEmpty() && nft.bool("enabled", false)) {
@@ -71,7 +77,9 @@ public final class NftSection {
         .toList();
   }
 
-  /** Says what is wrong with the name of a map, or a glob of some. */
+  /**
+   * Reports a configuration error unless the name or glob has the form {@code FAMILY TABLE NAME}.
+   */
   private static void check(KindSettings in, String key, String name, String what) {
     if (!GLOB.matcher(name).matches()) {
       in.wrong(

@@ -36,8 +36,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes elements into this host's nftables maps, with the time that they have left. It makes no
- * maps, and changes no rules.
+ * Writes replicated elements into this host's nftables maps with their remaining lifetime. It never
+ * creates maps or changes rules.
  */
 public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
@@ -52,7 +52,9 @@ public final class NftSink implements SessionSink {
   private volatile Optional<Warning> lacking = Optional.empty();
 
   /**
-   * @param seen whether the source speaks, and an element of that key was there at its last look
+   * Creates the sink.
+   *
+   * @param seen tests whether the poller is running and found the key in its last scan of the map
    */
   NftSink(
       NftConfig config, SharedMaps maps, WrittenMaps written, BiPredicate<MapShape, Bytes> seen) {
@@ -74,12 +76,12 @@ public final class NftSink implements SessionSink {
     return warnings.all(causes::isOver);
   }
 
-  /** Looks for maps that the next write would miss. */
+  /** Checks for maps that have replicated elements but do not exist on this host. */
   void compare(TableView table) {
     lacking = causes.missing(table, lacking);
   }
 
-  /** What was found then. */
+  /** Returns the warning from the last check for missing maps, if there was one. */
   Optional<Warning> lacking() {
     return lacking;
   }
@@ -120,12 +122,18 @@ public final class NftSink implements SessionSink {
     return reports;
   }
 
-  /** Looks up only these elements, because listing a large map takes seconds. */
+  /**
+   * Writes the given records and looks up only their keys, because listing a large map takes
+   * seconds.
+   */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
-      List<ScopeReport> unused = write(order); // Clients of xt_recent tables go into maps here.
+      List<ScopeReport> unused =
+          write(
+              order); // Entries of xt_recent tables must be converted to map elements, which
+                      // requires a full write.
       return;
     }
     Map<Scope, List<SessionRecord>> byMap =
@@ -141,7 +149,7 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = in.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      return 0; // The source and the full writes warn about such a map.
+      return 0; // The poller and the full writes already warn about a missing or unusable map.
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     ChangedRecords only = new ChangedRecords(records, Optional.of(List.of()), 0);
@@ -150,7 +158,10 @@ public final class NftSink implements SessionSink {
         .run(backends.of(map, in, tally));
   }
 
-  /** The same order of maps alone. */
+  /**
+   * Returns a copy of the write request that names only nftables maps. Each xt_recent table is
+   * replaced with the maps that it fills.
+   */
   private WriteOrder ours(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
@@ -180,7 +191,10 @@ public final class NftSink implements SessionSink {
     return reports;
   }
 
-  /** The maps of the order, and what they are like here; empty for those that are not there. */
+  /**
+   * Looks up the maps that the write request covers. The value is empty for a map that does not
+   * exist on this host.
+   */
   private SortedMap<String, Optional<MapShape>> find(WriteOrder order, NftMaps in)
       throws IOException {
     SortedMap<String, Optional<MapShape>> found = new TreeMap<>();
@@ -198,7 +212,10 @@ public final class NftSink implements SessionSink {
     return found;
   }
 
-  /** The report on a map; empty for one that is none of sessions, and has none in the cluster. */
+  /**
+   * Writes one map and returns the report. Returns empty for a map that cannot hold sessions and
+   * has no replicated records.
+   */
   private Optional<ScopeReport> write(
       WriteOrder order, NftMaps in, String name, Optional<MapShape> found)
       throws IOException, InterruptedException, FencedException {
@@ -219,8 +236,8 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentClients> recent = scopes.recent(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
-    // A follower's map changes by writes alone: now and then, when no map is named, all of it is
-    // looked at.
+    // Only ssyncd's writes change a follower's map, so writing the changed records is enough. The
+    // periodic request that names no map checks everything.
     Map<SessionKey, SessionRecord> held =
         order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
     ChangedRecords changed =
@@ -242,7 +259,7 @@ public final class NftSink implements SessionSink {
     return Optional.of(order.routine() ? report : logged(report));
   }
 
-  /** Clients of xt_recent tables whose addresses are of a family that no map here is for. */
+  /** Reports xt_recent clients as refused if no map on this host accepts their IP version. */
   private void refuseStrangers(
       MapShape map, RecentClients recent, WriteOrder order, NftMaps in, ScopeReport.Tally tally)
       throws IOException {
@@ -289,7 +306,10 @@ public final class NftSink implements SessionSink {
     }
   }
 
-  /** The report on a map that is not there: nothing of it can be written. */
+  /**
+   * Raises a warning for a missing or unselected map, and returns a report in which all of its
+   * records are refused.
+   */
   private ScopeReport missing(WriteOrder order, String name) {
     int count = scopes.count(name, order.table());
     String why =
@@ -323,12 +343,18 @@ public final class NftSink implements SessionSink {
     return report;
   }
 
-  /** Whether records of a scope of another kind go into maps here. */
+  /**
+   * Returns whether records of another kind, such as the entries of an xt_recent table, are written
+   * into this host's maps.
+   */
   boolean takesIn(Scope other) {
     return other.kind() != Kind.NFT && !scopes.of(other).isEmpty();
   }
 
-  /** What {@code clear nft} does beside clearing the cluster. */
+  /**
+   * Clears the given local maps, or all selected maps if the set is empty. This is the local part
+   * of the {@code clear nft} command.
+   */
   SortedMap<Scope, Integer> clear(Set<Scope> wanted) throws IOException, InterruptedException {
     return erase(
         (in, erasure) -> {
@@ -342,7 +368,10 @@ public final class NftSink implements SessionSink {
         });
   }
 
-  /** What {@code purge} does beside deleting in the cluster. */
+  /**
+   * Deletes the given elements from the local maps. This is the local part of the {@code purge}
+   * command.
+   */
   int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
     return erase((in, erasure) -> erasure.forget(keys));
   }

@@ -20,8 +20,8 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * The clients of a farm that had iptables, as entries of a map: each backend had a table of
- * xt_recent with its mark in the name.
+ * Converts the xt_recent entries of an iptables farm to nftables map elements. Such a farm has one
+ * xt_recent table per backend, with the backend's firewall mark in the table's name.
  */
 final class RecentClients {
   private static final FieldTypes MARK = new FieldTypes(List.of(FieldType.MARK));
@@ -34,7 +34,7 @@ final class RecentClients {
   private final String before;
   private final String after;
 
-  /** Of these tables. */
+  /** Creates a converter for the tables that match the configured name pattern. */
   RecentClients(RecentTables tables) {
     this.tables = tables;
     int star = tables.tables().indexOf('*');
@@ -42,17 +42,20 @@ final class RecentClients {
     this.after = tables.tables().substring(star + 1);
   }
 
-  /** Whether a map is one of addresses to marks. */
+  /** Returns whether the map's keys are IP addresses and its values are firewall marks. */
   static boolean fit(MapShape map) {
     return map.data().equals(MARK) && (map.key().equals(IPV4) || map.key().equals(IPV6));
   }
 
-  /** Whether a scope is one of the tables. */
+  /** Returns whether the scope is an xt_recent table that matches the configured name pattern. */
   boolean isOne(Scope scope) {
     return scope.kind() == Kind.RECENT && mark(scope.name()).isPresent();
   }
 
-  /** The mark of a table's backend; empty if it is none of these. */
+  /**
+   * Extracts the backend's firewall mark from a table name. Returns empty if the name does not
+   * match the pattern.
+   */
   private OptionalLong mark(String table) {
     int end = table.length() - after.length();
     if (end <= before.length() || !table.startsWith(before) || !table.endsWith(after)) {
@@ -62,11 +65,12 @@ final class RecentClients {
       return OptionalLong.of(
           Integer.parseUnsignedInt(table.substring(before.length(), end), HEXADECIMAL));
     } catch (NumberFormatException e) {
-      return OptionalLong.empty(); // Another table, whose name begins and ends as these do.
+      return OptionalLong
+          .empty(); // This is an unrelated table whose name has the same prefix and suffix.
     }
   }
 
-  /** How many entries these tables have in the cluster. */
+  /** Returns the total number of replicated entries in the matching xt_recent tables. */
   int count(TableView cluster) {
     return cluster.counts().entrySet().stream()
         .filter(each -> isOne(each.getKey()))
@@ -74,7 +78,10 @@ final class RecentClients {
         .sum();
   }
 
-  /** Who was seen by which backend last, of the address family of the map. */
+  /**
+   * Returns one element for each client of the map's IP version. The element's value is the mark of
+   * the backend that the client used last.
+   */
   Collection<NftEntry> of(MapShape map, TableView cluster) {
     int length = map.key().bytes();
     Map<Bytes, NftEntry> latest = new HashMap<>();
@@ -101,7 +108,7 @@ final class RecentClients {
     return latest.values();
   }
 
-  /** How many entries have an address of the family that a map does not have. */
+  /** Returns the number of entries whose IP version differs from that of the map's keys. */
   int strangers(MapShape map, TableView cluster) {
     int length = map.key().bytes();
     return (int)
@@ -114,18 +121,21 @@ final class RecentClients {
             .count();
   }
 
-  /** Whether these are the same tables. */
+  /** Returns whether both converters use the same table name pattern. */
   boolean isSame(RecentClients other) {
     return tables.tables().equals(other.tables.tables());
   }
 
-  /** When the entry that an element was made of left the cluster. */
+  /**
+   * Returns when the xt_recent entry behind the element was deleted from the replicated state, if
+   * that is known.
+   */
   OptionalLong droppedAtMs(NftEntry element, TableView cluster) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
     return cluster.droppedAtMs(new RecentKey(before + mark + after, element.key()));
   }
 
-  /** As they are configured. */
+  /** Returns the configured table name pattern. */
   @Override
   public String toString() {
     return tables.tables();

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The sink's way to the kernel's maps, for who writes them and who only asks: opened when it is
- * first needed, and anew after it failed. Thread-safe.
+ * The connection to nftables that writes and status queries share. It is opened on first use, and
+ * reopened after a failure. Thread-safe.
  */
 final class SharedMaps implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(SharedMaps.class);
@@ -23,13 +23,13 @@ final class SharedMaps implements AutoCloseable {
   private @Nullable NftMaps open;
   private boolean closed;
 
-  /** Something that may take long. */
+  /** An operation on the maps that may take a long time. */
   @FunctionalInterface
   interface Work<T> {
     T on(NftMaps maps) throws IOException, InterruptedException, FencedException;
   }
 
-  /** A question that the kernel answers at once. */
+  /** A read-only query that the kernel responds to immediately. */
   @FunctionalInterface
   interface Question<T> {
     T to(NftMaps maps) throws IOException;
@@ -39,7 +39,7 @@ final class SharedMaps implements AutoCloseable {
     this.opener = opener;
   }
 
-  /** Waits for its turn, and does it. */
+  /** Waits for exclusive access to the connection, and then runs the operation. */
   <T> T use(Work<T> work) throws IOException, InterruptedException, FencedException {
     lock.lockInterruptibly();
     try {
@@ -53,8 +53,8 @@ final class SharedMaps implements AutoCloseable {
   }
 
   /**
-   * The answer; {@code otherwise} if there is none, or not at once: while somebody works with the
-   * maps, and where each answer takes a program.
+   * Runs a query without waiting. Returns {@code otherwise} if the query fails, the connection is
+   * busy or closed, or netlink is unavailable so that the nft program would have to run.
    */
   <T> T ask(Question<T> question, T otherwise) {
     if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {
@@ -80,7 +80,10 @@ final class SharedMaps implements AutoCloseable {
     return now;
   }
 
-  /** A map that is not there is an answer; after anything else nobody knows what comes next. */
+  /**
+   * Closes the connection after any error other than a missing map, because its state is then
+   * unknown.
+   */
   private void failed(IOException why) {
     if (!(why instanceof NoSuchFileException)) {
       letGo();
@@ -95,7 +98,7 @@ final class SharedMaps implements AutoCloseable {
     }
   }
 
-  /** Waits for who works with the maps. */
+  /** Waits for the running operation to finish, and then closes the connection. */
   @Override
   public void close() {
     lock.lock();

@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What the cluster has for a map: its records, and the clients of xt_recent tables that belong
- * there. Of one client the latest end counts.
+ * The elements that an nftables map should contain: its replicated records, and the clients
+ * converted from xt_recent tables. If a client occurs more than once, the latest expiry wins.
  */
 final class WantedElements {
   private final MapShape map;
@@ -32,11 +32,11 @@ final class WantedElements {
   private final Set<Bytes> translated = new HashSet<>();
 
   /**
-   * Looks them up.
+   * Collects the desired elements of a map.
    *
-   * @param records those of the map
-   * @param recent whose clients are taken in
-   * @param tally is told whom the map cannot hold
+   * @param records the map's replicated records
+   * @param recent converts the xt_recent entries that also belong in the map, if any
+   * @param tally receives the records that the map cannot hold
    */
   WantedElements(
       MapShape map,
@@ -113,12 +113,11 @@ final class WantedElements {
     }
   }
 
-  /** All of them. */
   Collection<Element> all() {
     return byKey.values();
   }
 
-  /** The elements that are to be looked at; empty for the whole map. */
+  /** Returns the keys to look up in the kernel, or empty if the entire map must be listed. */
   Optional<Collection<Bytes>> keys() {
     return records
         .gone()
@@ -130,7 +129,10 @@ final class WantedElements {
             });
   }
 
-  /** The keys of records as the kernel has them, but for those of another type. */
+  /**
+   * Converts record keys to the kernel's representation. Keys whose type does not match the map are
+   * skipped.
+   */
   static List<Bytes> keys(MapShape map, Collection<OpaqueKey> of) {
     return of.stream()
         .filter(key -> NftEntry.keyType(key).filter(map.key()::equals).isPresent())
@@ -138,12 +140,15 @@ final class WantedElements {
         .toList();
   }
 
-  /** Whether the cluster has one of that key. */
+  /** Returns whether an element with the given key should be in the map. */
   boolean has(Bytes key) {
     return byKey.containsKey(key);
   }
 
-  /** Whether the cluster let go of an element that it does not have after its last packet here. */
+  /**
+   * Returns whether a local element was deleted from the replicated state after its last packet on
+   * this host.
+   */
   boolean isDropped(Element there, long nowMs) {
     NftEntry entry = NftEntry.of(map, there, nowMs);
     long atMs = droppedAtMs(entry);

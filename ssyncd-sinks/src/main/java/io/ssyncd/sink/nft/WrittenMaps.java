@@ -20,18 +20,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What writes left in maps. Notices those that were made anew since: somebody loaded the rules
- * again. A look asks for their declarations alone. It comes twice a second, or less often where
- * there are so many that this would take more than a hundredth of the time. Looks are for one
- * thread.
+ * Remembers what was written to each nftables map, and detects maps that a rule reload has
+ * re-created. A poll reads only the maps' declarations. It runs twice per second, or less often if
+ * it would otherwise take more than 1% of the time. Only one thread may poll.
  */
 final class WrittenMaps {
   private static final long PAUSE_NANOS = 500_000_000;
 
-  /** Of so many parts of the time one is spent with looking. */
+  /** The pause after a poll is at least this many times the poll's duration. */
   private static final int SHARE = 100;
 
-  /** The lookups of one {@link #verify}, which are divided among the maps. */
+  /** The total number of element lookups in one call of {@link #verify}, divided among the maps. */
   private static final int LOOKUPS = 512;
 
   private static final int MIN_LOOKUPS_PER_MAP = 4;
@@ -42,13 +41,16 @@ final class WrittenMaps {
   private final Map<String, Written> known = new ConcurrentHashMap<>();
   private long dueNanos = System.nanoTime();
 
-  /** By map name; guarded by the lock of {@link #maps}. */
+  /** The samples by map name. Guarded by the lock of {@link #maps}. */
   private final Map<String, ElementSample> samples = new HashMap<>();
 
   /** Maps that lost elements and have not been reported by {@link #look} yet. */
   private final Set<Scope> damaged = ConcurrentHashMap.newKeySet();
 
-  /** Whether {@link #look} was called since the last {@link #verify}, as it is on a follower. */
+  /**
+   * Whether {@link #look} was called since the last {@link #verify}, which indicates that this
+   * member is a follower.
+   */
   private final AtomicBoolean followed = new AtomicBoolean();
 
   WrittenMaps(SharedMaps maps) {
@@ -56,53 +58,67 @@ final class WrittenMaps {
   }
 
   /**
-   * What a write left.
+   * The state of a map after its last write.
    *
-   * @param identity of the map
-   * @param records what is in place; empty if that is not known
+   * @param identity distinguishes the map from a re-created one with the same name
+   * @param records the records known to be in the map, or empty if they are unknown
    */
   private record Written(String identity, Map<SessionKey, SessionRecord> records) {}
 
   /**
-   * This one was written.
+   * Records that a map was written.
    *
-   * @param records what is in place; empty if not all of them are, or that will not stay so
+   * @param records the records now in the map; empty if some were not written, or if packets may
+   *     change the map
    */
   void add(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new Written(map.identity(), records));
   }
 
-  /** What the last write left in place; empty if that is not known. */
+  /**
+   * Returns the records that the last write left in the map, or an empty map if they are unknown.
+   */
   Map<SessionKey, SessionRecord> records(MapShape map) {
     Written last = known.get(map.name());
     return last == null || !last.identity().equals(map.identity()) ? Map.of() : last.records();
   }
 
-  /** The record that the last write left in place for a key; null if unknown. From any thread. */
+  /**
+   * Returns the record that the last write left for a key, or null if it is unknown. May be called
+   * from any thread.
+   */
   @Nullable SessionRecord record(SessionKey key) {
     Written last = known.get(key.scopeName());
     return last == null ? null : last.records().get(key);
   }
 
-  /** Whether a map has the name of one that was written, and is another one. From any thread. */
+  /**
+   * Returns whether the map was re-created since it was last written. May be called from any
+   * thread.
+   */
   boolean isAnew(MapShape map) {
     Written last = known.get(map.name());
     return last != null && !last.identity().equals(map.identity());
   }
 
-  /** Returns the sample of a map. The caller holds the lock of the maps. */
+  /**
+   * Returns the sample of a map's written elements. The caller must hold the lock of {@link #maps}.
+   */
   ElementSample sample(MapShape map) {
     return samples.computeIfAbsent(map.name(), unused -> new ElementSample());
   }
 
-  /** Discards all samples before elements are removed on purpose. The caller holds the lock. */
+  /**
+   * Discards all samples, so that a deliberate deletion is not mistaken for a loss. The caller must
+   * hold the lock of {@link #maps}.
+   */
   void forgetSamples() {
     samples.clear();
   }
 
   /**
-   * Searches a follower's maps for lost elements, which the next {@link #look} reports. On a leader
-   * it does nothing, because removals there are replicated. From any thread.
+   * Checks a follower's maps for lost elements, which the next {@link #look} reports. Does nothing
+   * on a leader, because its deletions are replicated. May be called from any thread.
    */
   void verify() {
     if (followed.getAndSet(false)) {
@@ -128,7 +144,7 @@ final class WrittenMaps {
     return found;
   }
 
-  /** Returns the maps that were recreated or lost elements, each of them once. */
+  /** Returns the maps that were re-created or lost elements. Each event is reported only once. */
   Set<Scope> look() {
     followed.set(true);
     Set<Scope> found = new HashSet<>(damaged);

@@ -1,7 +1,8 @@
 /**
- * Writes elements into nftables maps, with the time that they have left: {@code WantedElements} are
- * what the cluster has for a map, a {@code MapWrite} brings the map to it, chunk by chunk by an
- * {@code ElementWriter}, and reads it back. A {@code MapErasure} is what operators want gone.
+ * Writes replicated elements into nftables maps with their remaining lifetime. Start with {@link
+ * NftSink}. {@code WantedElements} holds the replicated elements for a map. {@code MapWrite}
+ * updates the map in chunks through an {@code ElementWriter}, and verifies the result. {@code
+ * MapErasure} deletes elements at an operator's request.
  */
 @NullMarked
 package io.ssyncd.sink.nft;

@@ -5,7 +5,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What is counted of all old backups. Thread-safe. */
+/** Counters that are shared by all connections to legacy backups. Thread-safe. */
 final class BackupCounters {
   private final AtomicLong frames = new AtomicLong();
   private final ConcurrentSkipListMap<String, AtomicLong> notSent = new ConcurrentSkipListMap<>();

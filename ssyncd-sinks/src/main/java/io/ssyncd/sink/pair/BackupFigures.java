@@ -3,17 +3,18 @@ package io.ssyncd.sink.pair;
 import java.util.SortedMap;
 
 /**
- * What old backups were served since this process started.
+ * Statistics on serving legacy backups (C++ ssyncd) since this process started.
  *
- * @param listening whether they are served now: only a leader does
- * @param connected how many are connected
- * @param waiting the most changes that wait for one of them
- * @param bound how many may
- * @param frames how many were sent
- * @param notSent records and deletions that the protocol cannot carry, by reason
- * @param dropped how many were cut off, by reason
- * @param oneService whether a listener with several services was sent: of those an old backup keeps
- *     the one whose first session came last
+ * @param listening whether the port is open, which is the case only on the leader
+ * @param connected the number of connected backups
+ * @param waiting the length of the longest send queue, in changes
+ * @param bound the maximum length of a send queue
+ * @param frames the number of frames sent
+ * @param notSent the number of records and deletions that the legacy protocol cannot carry, by
+ *     reason
+ * @param dropped the number of disconnected or refused backups, by reason
+ * @param oneService whether sessions of several services of one listener were sent; a legacy backup
+ *     keeps only the service that appeared last
  */
 public record BackupFigures(
     boolean listening,

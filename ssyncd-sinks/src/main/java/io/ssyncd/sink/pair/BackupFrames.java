@@ -20,9 +20,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Sends one old backup what changes, in its protocol. Used by one thread. */
+/** Encodes changes in the legacy protocol and sends them to one legacy backup. Not thread-safe. */
 final class BackupFrames {
-  /** Why a session is not sent that this host's Pound has no place for. */
+  /**
+   * The counter label for a session that is not sent because this host's Pound lacks its service or
+   * backend.
+   */
   static final String NO_PLACE = "no-place";
 
   private static final int CHUNK_BYTES = 32 * 1024;
@@ -33,7 +36,10 @@ final class BackupFrames {
   private final BackupCounters counters;
   private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
 
-  /** What the backup has heard of, to be forgotten by name: it knows no clear of everything. */
+  /**
+   * The farms and tables that were sent to the backup. Each must be cleared by name, because the
+   * legacy protocol has no command to clear everything.
+   */
   private final Set<Scope> told = new TreeSet<>();
 
   private final Map<String, Long> serviceOf = new HashMap<>();
@@ -70,7 +76,10 @@ final class BackupFrames {
     counters.frame();
   }
 
-  /** The original's backup drops all other services of a listener when a new one appears. */
+  /**
+   * Detects a second service on one listener. A legacy backup drops all other services of a
+   * listener when a new one appears.
+   */
   private void noteService(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
@@ -121,7 +130,7 @@ final class BackupFrames {
     }
     HttpSession other = positions.other(kept);
     if (other != null) {
-      put(other); // it is kept by another key from now on
+      put(other); // The session was not deleted, but moved to another replicated key.
     } else if (isSent(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, room());
       counters.frame();
@@ -159,7 +168,7 @@ final class BackupFrames {
     return chunk;
   }
 
-  /** Sends what has gathered; waits for the backup. */
+  /** Sends the buffered frames. Blocks if the backup is not reading. */
   void flush() throws IOException {
     out.write(chunk.array(), 0, chunk.position());
     out.flush();

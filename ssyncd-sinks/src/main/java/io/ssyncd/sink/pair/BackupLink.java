@@ -28,8 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One old backup: a thread that hears it, for its hello and its end, and one that tells it, first
- * of everything and then of what changes. Nothing here ever waits but these two.
+ * The connection to one legacy backup. A receiver thread reads the sync request and detects
+ * disconnection. A sender thread sends a full dump and then each change. Only these two threads
+ * ever block.
  */
 final class BackupLink implements TableListener, AutoCloseable {
   private static final int HELLO_MILLIS = 10_000;
@@ -46,18 +47,23 @@ final class BackupLink implements TableListener, AutoCloseable {
   private final AtomicInteger depth = new AtomicInteger();
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  /** For everything, and not told of it yet. */
+  /** Whether the backup has requested a full dump that has not been sent yet. */
   private volatile boolean asked;
 
-  /** Some sessions have no place on this host. */
+  /**
+   * Whether some sessions cannot be sent because this host's Pound lacks their service or backend.
+   */
   private volatile boolean lacks;
 
   private volatile @Nullable String toDrop;
 
-  /** {@link System#nanoTime} since when a write waits for the backup; 0: none does. */
+  /**
+   * The {@link System#nanoTime} at which the current socket write began, or 0 if no write is in
+   * progress.
+   */
   private volatile long writingSince;
 
-  /** An entry that took effect. */
+  /** An applied log entry that is queued for sending. Its weight counts towards the queue limit. */
   private record Change(Entry entry, int weight) {}
 
   BackupLink(
@@ -83,12 +89,15 @@ final class BackupLink implements TableListener, AutoCloseable {
     return depth.get();
   }
 
-  /** Whether there are sessions that it cannot be told of, for they have no place on this host. */
+  /**
+   * Returns whether some sessions cannot be sent because this host's Pound lacks their service or
+   * backend.
+   */
   boolean lacks() {
     return lacks;
   }
 
-  /** Why it has to be cut off; null if it has not. */
+  /** Returns the reason why the backup must be disconnected, or null if it may stay connected. */
   @Nullable String toDrop(long patienceNanos) {
     long since = writingSince;
     if (since != 0 && System.nanoTime() - since > patienceNanos) {
@@ -117,13 +126,16 @@ final class BackupLink implements TableListener, AutoCloseable {
     }
   }
 
-  /** A whole table came instead of changes: an old backup has to ask for everything anew. */
+  /**
+   * Disconnects the backup after a snapshot has replaced the replicated state, so that the backup
+   * requests a new full dump.
+   */
   @Override
   public void restored(long index) {
     toDrop = "restored";
   }
 
-  /** Hears the backup until it leaves; on a thread of its own. */
+  /** Reads from the backup until it disconnects. Runs on the receiver thread. */
   void hear() {
     PairDecoder decoder = new PairDecoder();
     byte[] bytes = new byte[256];
@@ -133,7 +145,10 @@ final class BackupLink implements TableListener, AutoCloseable {
       InputStream in = socket.getInputStream();
       for (int read = in.read(bytes); read >= 0; read = in.read(bytes)) {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::heard);
-        if (!greeted && decoder.offset() > 0) { // its hello; anything else closed the link
+        if (!greeted
+            && decoder.offset()
+                > 0) { // The first frame was the sync request, because any other frame closes the
+                       // connection.
           greeted = true;
           socket.setSoTimeout(0);
         }
@@ -161,7 +176,10 @@ final class BackupLink implements TableListener, AutoCloseable {
     }
   }
 
-  /** Tells the backup until it is cut off; on a thread of its own. */
+  /**
+   * Sends dumps and changes to the backup until the connection is closed. Runs on the sender
+   * thread.
+   */
   void tell() {
     try {
       Positions positions = new Positions(known, table);
@@ -200,8 +218,8 @@ final class BackupLink implements TableListener, AutoCloseable {
   }
 
   /**
-   * Everything, entries before sessions as the original does. What changes meanwhile waits in the
-   * queue and comes after, so that the backup ends up with what the table holds.
+   * Sends all records, xt_recent entries before sessions as the C++ ssyncd does. Concurrent changes
+   * are queued and sent afterwards, so the backup converges on the replicated state.
    */
   private void all(BackupFrames frames) throws IOException, InterruptedException {
     int sent = 0;
@@ -256,7 +274,7 @@ final class BackupLink implements TableListener, AutoCloseable {
     }
   }
 
-  /** Notes since when a write waits. */
+  /** Records when each write starts, so that a backup that has stopped reading can be detected. */
   private final class Timed extends OutputStream {
     private final OutputStream to;
 

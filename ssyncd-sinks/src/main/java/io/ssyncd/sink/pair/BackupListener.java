@@ -29,19 +29,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the backups of an old pair as their master. Only a leader does, and on no other node is
- * the port open: an old backup forgets all that it has as soon as its connection is taken.
+ * Acts as the master for legacy backups (C++ ssyncd). The port is open only on the leader, because
+ * a legacy backup discards all its sessions as soon as its connection is accepted.
  *
- * <p>All state belongs to one thread, but for what is said otherwise; each backup has two of its
- * own.
+ * <p>All state belongs to one thread unless noted otherwise. Each connection has two further
+ * threads.
  */
 public final class BackupListener implements AutoCloseable {
   private static final long LOOK_MILLIS = 500;
 
-  /** What may wait for a backup in the kernel; the rest waits here, where it is counted. */
+  /**
+   * Limits the data that the kernel buffers per backup. Further changes wait in ssyncd's queue,
+   * where they are counted.
+   */
   private static final int SEND_BUFFER_BYTES = 256 * 1024;
 
-  /** Without a pause, a process that has no file left to open would do nothing but try. */
+  /**
+   * The pause after a failed accept, which prevents a busy loop when the process has run out of
+   * file descriptors.
+   */
   private static final Duration AFTER_FAILURE = Duration.ofMillis(100);
 
   private static final Logger log = LoggerFactory.getLogger(BackupListener.class);
@@ -61,16 +67,19 @@ public final class BackupListener implements AutoCloseable {
   private volatile String problem = "";
   private volatile boolean closed;
 
-  /** Where to hear what changes the table. */
+  /** Registers listeners for changes to the replicated state. */
   public interface Changes {
-    /** From now on. */
+    /** Adds a listener that is notified of each log entry applied from now on. */
     void onApplied(TableListener listener);
 
-    /** No longer. */
+    /** Removes the listener. */
     void noMore(TableListener listener);
   }
 
-  /** One of a host that has no places: sessions are told that are kept by positions. */
+  /**
+   * Creates a listener for a host without a Pound configuration. Only sessions that are replicated
+   * by listener and service index can be sent.
+   */
   public BackupListener(
       BackupListenerConfig config,
       TableView table,
@@ -81,11 +90,11 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * One that serves as soon as this node leads.
+   * Creates a listener that opens its port whenever this member is the leader.
    *
-   * @param known what this host's Pound calls a session by
-   * @param leads whether it does, with all that was acknowledged in its table; asked twice a second
-   *     and after {@link #look}
+   * @param known translates replicated sessions to the indexes of this host's Pound
+   * @param leads returns whether this member is the leader and has applied all committed entries;
+   *     polled twice per second and after {@link #look}
    */
   public BackupListener(
       BackupListenerConfig config,
@@ -104,7 +113,10 @@ public final class BackupListener implements AutoCloseable {
         thread.scheduleWithFixedDelay(this::look, LOOK_MILLIS, LOOK_MILLIS, TimeUnit.MILLISECONDS);
   }
 
-  /** Whether this node leads may have changed. From any thread; returns at once. */
+  /**
+   * Schedules a check of whether this member is the leader, to open or close the port. May be
+   * called from any thread, and returns immediately.
+   */
   public void look() {
     try {
       thread.execute(this::lookAfterAll);
@@ -116,7 +128,7 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  /** From any thread. */
+  /** Returns the current statistics on legacy backups. May be called from any thread. */
   public BackupFigures figures() {
     return new BackupFigures(
         server != null,
@@ -129,7 +141,7 @@ public final class BackupListener implements AutoCloseable {
         counters.oneService());
   }
 
-  /** What an operator should know. From any thread. */
+  /** Returns the current warnings about legacy backups. May be called from any thread. */
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     if (!problem.isEmpty()) {
@@ -226,7 +238,9 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  /** Strangers may be many. */
+  /**
+   * Logs a warning with rate limiting, because unauthorized hosts can connect any number of times.
+   */
   private void complain(String what) {
     long count = complaints.toSay(System.nanoTime());
     if (count > 0) {
@@ -235,7 +249,7 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  /** Serves one that was taken from that port. */
+  /** Starts serving a connection that was accepted on the server socket {@code from}. */
   void begin(Socket socket, ServerSocket from) throws IOException {
     socket.setTcpNoDelay(true);
     socket.setKeepAlive(true);
@@ -243,11 +257,13 @@ public final class BackupListener implements AutoCloseable {
     BackupLink link = new BackupLink(socket, table, stamps, known, counters, config.maxWaiting());
     links.add(link);
     if (from.isClosed()) {
-      // Who closed the port may have looked for links before this one was there.
+      // The thread that closed the server socket may have closed all connections before this one
+      // was added.
       link.close();
       return;
     }
-    // Before anything is told: no change may fall between the two.
+    // Subscribe before the full dump starts, so that no change is missed between the dump and the
+    // stream of changes.
     changes.onApplied(link);
     log.info("The legacy backup {} has connected.", link.name());
     Threads.startDaemon("old-backup-hear", link::hear);

@@ -6,16 +6,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Where old backups are served, and which.
+ * Settings for serving legacy backups (C++ ssyncd).
  *
- * @param listen an address and port of its own
- * @param allow from where they may come; never empty
- * @param maxWaiting how many changes may wait for one of them
- * @param patience how long one of them may take to read on
+ * @param listen a dedicated address and port to listen on
+ * @param allow the address ranges from which backups may connect; never empty
+ * @param maxWaiting the maximum number of queued changes per backup
+ * @param patience how long a write may block before the backup is disconnected
  */
 public record BackupListenerConfig(
     InetSocketAddress listen, List<AddressRange> allow, int maxWaiting, Duration patience) {
-  /** How many are served at once. */
+  /** The maximum number of legacy backups that may be connected at the same time. */
   public static final int MAX_BACKUPS = 8;
 
   private static final int MAX_WAITING = 1 << 18;
@@ -29,12 +29,12 @@ public record BackupListenerConfig(
     }
   }
 
-  /** With the usual bounds. */
+  /** Creates settings with the default queue limit and write timeout. */
   public BackupListenerConfig(InetSocketAddress listen, List<AddressRange> allow) {
     this(listen, allow, MAX_WAITING, PATIENCE);
   }
 
-  /** With these bounds. */
+  /** Returns a copy with the given queue limit and write timeout. */
   public BackupListenerConfig withBounds(int waiting, Duration longest) {
     return new BackupListenerConfig(listen, allow, waiting, longest);
   }

@@ -9,9 +9,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sessions as an old backup knows them: by the positions of this host's Pound. The cluster keeps
- * them by labels, or, since before it did, by positions; where it has a session by both for a
- * while, the backup has the newer one. Of one backup; not thread-safe.
+ * Translates replicated sessions to the listener and service indexes of this host's Pound, which
+ * legacy backups use. The cluster identifies a service by a label, or by index in older records.
+ * While a session exists in both forms, the backup gets the newer one. Each connection has its own
+ * instance; not thread-safe.
  */
 final class Positions {
   private static final long LOOK_NANOS = 1_000_000_000;
@@ -19,7 +20,7 @@ final class Positions {
   private final HostRecords known;
   private final TableView table;
 
-  /** One session of each backend that has no place here. */
+  /** One sample session for each backend that this host's Pound lacks. */
   private final Map<Backend, HttpSession> nowhere = new HashMap<>();
 
   private long lookedNanos = System.nanoTime();
@@ -36,7 +37,10 @@ final class Positions {
     }
   }
 
-  /** The session by positions; null if it has none here. */
+  /**
+   * Returns the session with the indexes of this host's Pound, or null if that Pound lacks its
+   * service or backend.
+   */
   @Nullable HttpSession of(HttpSession session) {
     HttpSession told = session.key().isLabelled() ? here(session) : session;
     if (told == null) {
@@ -49,19 +53,24 @@ final class Positions {
     return (HttpSession) known.here(session).orElse(null);
   }
 
-  /** The key by positions; null if it has none here. */
+  /**
+   * Returns the key with the indexes of this host's Pound, or null if that Pound lacks its service.
+   */
   @Nullable HttpKey of(HttpKey key) {
     return key.isLabelled() ? (HttpKey) known.here(key).orElse(null) : key;
   }
 
-  /** Whether sessions have no place here. */
+  /**
+   * Returns whether some sessions could not be translated because this host's Pound lacks their
+   * service or backend.
+   */
   boolean areMissing() {
     return !nowhere.isEmpty();
   }
 
   /**
-   * Whether there is a place by now for sessions that had none, as when this host's Pound has come
-   * since. Looks once a second.
+   * Returns whether a previously untranslatable session can now be translated, for example because
+   * this host's Pound has started. Checks at most once per second.
    */
   boolean areFound() {
     long nanos = System.nanoTime();
@@ -72,7 +81,10 @@ final class Positions {
     return nowhere.values().removeIf(session -> here(session) != null);
   }
 
-  /** The same client's session where the cluster has it by another key as well; null if not. */
+  /**
+   * Returns the same client's session under its other key form (label or index), or null if the
+   * replicated state has none.
+   */
   @Nullable HttpSession other(HttpKey key) {
     return (HttpSession) known.other(key, table);
   }

@@ -4,15 +4,16 @@ import io.ssyncd.session.RecentEntry;
 import java.io.IOException;
 
 /**
- * Translates the times of entries for an old backup, which writes them to its kernel as they are.
+ * Converts the timestamps of xt_recent entries to jiffies for a legacy backup, which writes them to
+ * its kernel unchanged.
  */
 @FunctionalInterface
 public interface Stamps {
   /**
-   * The newest stamps of an entry in this host's jiffies, oldest first: the original as well sends
-   * those of its own host.
+   * Returns the entry's most recent timestamps in this host's jiffies, oldest first. The C++ ssyncd
+   * also sends its own host's jiffies.
    *
-   * @throws IOException if this host's jiffies are not known
+   * @throws IOException if this host's jiffies counter cannot be read
    */
   long[] of(RecentEntry entry) throws IOException, InterruptedException;
 }

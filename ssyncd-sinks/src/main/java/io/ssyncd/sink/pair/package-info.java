@@ -1,4 +1,7 @@
-/** Old backups: what a leader serves them in the protocol of the original's pair. */
+/**
+ * Lets the leader serve legacy backups (C++ ssyncd instances in backup mode) in the legacy pair
+ * protocol. Start with {@link BackupListener}.
+ */
 @NullMarked
 package io.ssyncd.sink.pair;
 

@@ -13,21 +13,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Requests the dump that recovers the events which Pound dropped while it was written. Frequent
- * dumps under load have crashed Pound 2.8a.15, and a dump delays the next write. One dump therefore
- * covers a burst of writes, and dumps become rarer while the writes continue. Thread-safe.
+ * Requests a session dump to recover the events that Pound drops while ssyncd writes to it.
+ * Frequent dumps under load have crashed Pound 2.8a.15, and a dump delays the next write. One dump
+ * therefore covers a burst of writes, and dumps become rarer while the writes continue.
+ * Thread-safe.
  */
 final class CatchUpDump {
-  /** A burst is over after this time without a write. */
+  /** A burst of writes counts as finished after this time without a write. */
   private static final long BURST_END_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** The first dump of a burst is not put off for longer. */
+  /** The maximum delay from the start of a burst of writes to its first dump. */
   private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration FIRST_SPACING = Duration.ofSeconds(1);
   private static final Duration LONGEST_SPACING = Duration.ofSeconds(30);
 
-  /** After this time without a write, the spacing starts again at its shortest. */
+  /**
+   * After this time without a write, the minimum interval between dumps is reset to its initial
+   * value.
+   */
   private static final long BACKOFF_RESET_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final long POLL_MS = 100;
@@ -36,7 +40,7 @@ final class CatchUpDump {
   private final PoundLink link;
   private final Lock writing;
 
-  /** The connection that awaits a dump; null if none does, and then no poll is scheduled. */
+  /** The connection on which a dump is pending. If it is null, no poll is scheduled. */
   private @Nullable PoundConnection pendingConnection;
 
   private long firstWriteNanos;
@@ -45,14 +49,16 @@ final class CatchUpDump {
   private final Backoff spacing = new Backoff(FIRST_SPACING, LONGEST_SPACING);
 
   /**
-   * @param writing held during each write
+   * Creates the scheduler.
+   *
+   * @param writing the lock that is held during each write to Pound
    */
   CatchUpDump(PoundLink link, Lock writing) {
     this.link = link;
     this.writing = writing;
   }
 
-  /** A write has ended during which Pound may have dropped events. */
+  /** Schedules a dump after a write, because Pound may have dropped session events during it. */
   synchronized void afterWrite(PoundConnection pound) {
     long now = System.nanoTime();
     if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
@@ -83,7 +89,7 @@ final class CatchUpDump {
         var unused = pound.request();
       }
     } catch (IOException e) {
-      // The next connection begins with a dump.
+      // No retry is needed, because the next connection starts with a dump.
       log.debug(
           "Farm {}: cannot request a session dump from Pound after a write.",
           link.config().farm(),
@@ -95,7 +101,10 @@ final class CatchUpDump {
     }
   }
 
-  /** The connection to request a dump on now; null if none is needed, or not yet. */
+  /**
+   * Returns the connection on which to request a dump now, or null if no dump is needed or it is
+   * not due yet.
+   */
   private synchronized @Nullable PoundConnection takeDue() {
     PoundConnection pound = pendingConnection;
     if (pound == null || pound.isTelling() || !link.isCurrent(pound)) {

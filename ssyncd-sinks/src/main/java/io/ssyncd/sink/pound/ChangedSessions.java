@@ -16,9 +16,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which of a farm's sessions may be otherwise in its Pound than in the cluster, so that a write
- * looks at what changed and not at all there is. Keys are as the cluster has them, or as Pound
- * does. Bounded: of more than {@value #MOST} nobody remembers which. Thread-safe.
+ * Tracks the sessions of a farm that may differ between Pound and the replicated state, so that a
+ * write need not compare all sessions. Keys may be in the replicated form or in Pound's form.
+ * Beyond {@value #MOST} keys, all sessions count as dirty. Thread-safe.
  */
 final class ChangedSessions {
   static final int MOST = 65_536;
@@ -27,14 +27,14 @@ final class ChangedSessions {
   private Set<HttpKey> keys = new HashSet<>();
   private boolean all = true;
 
-  /** Any may be. */
+  /** Creates a tracker in which all sessions start out dirty. */
   ChangedSessions(String farm) {
     this.farm = farm;
   }
 
   /**
-   * An entry of the log made these changes; or, if there are none, any. What left the cluster stays
-   * in Pound until its time is over, so it is of no interest.
+   * Marks the sessions that a log entry changed as dirty. An empty list marks all sessions.
+   * Deletions are ignored, because a session stays in Pound until it expires.
    */
   synchronized void changed(List<Mutation> mutations) {
     if (mutations.isEmpty()) {
@@ -52,7 +52,7 @@ final class ChangedSessions {
     }
   }
 
-  /** This one may be. */
+  /** Marks one session as dirty. */
   synchronized void add(HttpKey key) {
     if (!all) {
       keys.add(key);
@@ -62,13 +62,13 @@ final class ChangedSessions {
     }
   }
 
-  /** Any may be. */
+  /** Marks all sessions as dirty. */
   synchronized void any() {
     all = true;
     keys = new HashSet<>();
   }
 
-  /** Takes them, for somebody looks at them from here on; null for any. */
+  /** Returns and clears the dirty keys. Returns null if all sessions are dirty. */
   synchronized @Nullable Set<HttpKey> take() {
     Set<HttpKey> taken = all ? null : keys;
     all = false;
@@ -76,7 +76,9 @@ final class ChangedSessions {
     return taken;
   }
 
-  /** Whoever took them did not come to an end. */
+  /**
+   * Marks the keys from {@link #take} as dirty again after a failed write. Null marks all sessions.
+   */
   synchronized void giveBack(@Nullable Set<HttpKey> taken) {
     if (taken == null) {
       any();
@@ -85,7 +87,10 @@ final class ChangedSessions {
     }
   }
 
-  /** What the cluster has of these: by each of the two names that it may know one by. */
+  /**
+   * Returns the replicated records for the given keys. A key that uses Pound's indexes is also
+   * looked up by its service label.
+   */
   static List<SessionRecord> records(Set<HttpKey> keys, TableView table, @Nullable PoundFarm farm) {
     Map<SessionKey, SessionRecord> records = new HashMap<>();
     for (HttpKey key : keys) {

@@ -17,15 +17,18 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says of some sessions what a write would do with them.
+ * Adds examples of what a write to Pound would do to the report of a dry run.
  *
- * @param table what the cluster holds
- * @param farm what Pound has read; null if that is not known
- * @param mirror what Pound holds, as of {@code before}
+ * @param table the farm's replicated sessions
+ * @param farm the configuration that Pound loaded, or null if it is unknown
+ * @param mirror Pound's sessions as of the dump {@code before}
  */
 record DryRun(List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror, Dump before) {
 
-  /** Names sessions that would be written, and, if there are any, some that would stay. */
+  /**
+   * Reports the sessions that would be written. If {@code extra} is set, also reports some sessions
+   * that exist only in Pound.
+   */
   void describe(WritePlan plan, boolean extra, ScopeReport.Tally tally) {
     for (HttpSession session : plan.wanted()) {
       tally.planned("write", () -> WritePlan.where(session) + ": " + there(session));
@@ -63,7 +66,10 @@ record DryRun(List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror
         + (older > 0 ? ", last used " + older + " s earlier" : "");
   }
 
-  /** Says what the file on disk would refuse, if Pound has read another one. */
+  /**
+   * Reports which sessions would be refused if Pound were restarted with a changed pound.cfg. Does
+   * nothing if {@code file} is null.
+   */
   static void pending(
       @Nullable PoundFarm file, List<SessionRecord> records, long nowMs, ScopeReport.Tally tally) {
     if (file == null) {

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** What is wrong with the files that farms are configured with. */
+/** Checks each farm's pound.cfg and poundctl program, and returns warnings about any problems. */
 final class FarmObjections {
   private final List<Warning> warnings = new ArrayList<>();
 
@@ -25,7 +25,10 @@ final class FarmObjections {
     return found.warnings;
   }
 
-  /** No errors, for a farm may come after the daemon; but a slip should not show at a failover. */
+  /**
+   * Checks a farm's pound.cfg so that mistakes show before a failover. Problems are only warnings,
+   * because the farm may be set up after the daemon starts.
+   */
   private void lookAt(String farm, Path config, boolean hasTool) {
     if (!Files.exists(config)) {
       warnings.add(

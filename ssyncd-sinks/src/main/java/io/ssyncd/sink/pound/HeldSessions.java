@@ -11,9 +11,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a Pound holds: what its last dump had and what it told since, and what was written after
- * that dump, of which it tells nothing. So not every write needs a dump, which costs as much as the
- * table is long. Only the writing thread uses it, except for {@link #by}.
+ * The sessions that Pound is believed to hold. The view combines the last dump, later session
+ * events, and the sessions written since the dump, for which Pound sends no events. It saves most
+ * writes from needing a dump, whose cost grows with the number of sessions. Only the writing thread
+ * uses it, except for {@link #by}.
  */
 final class HeldSessions {
   private final Mirror mirror;
@@ -28,9 +29,9 @@ final class HeldSessions {
   }
 
   /**
-   * Goes by that dump; if it is a newer one it says what became of what was written before.
+   * Bases the view on the given dump if it is newer, and checks the earlier writes against it.
    *
-   * @return the keys of what was written and is not there
+   * @return the keys of written sessions that the dump does not confirm
    */
   synchronized List<HttpKey> by(Dump last) {
     Dump before = dump;
@@ -49,13 +50,13 @@ final class HeldSessions {
     return missing;
   }
 
-  /** Whether a dump has a session as it was written, or as its client has it by now. */
+  /** Returns whether the dump contains the session as it was written, or in a newer state. */
   static boolean isThere(HttpSession written, Mirror mirror, Dump after) {
     HttpSession there = mirror.get(written.key(), after);
     return there != null && WritePlan.asNew(there, written);
   }
 
-  /** The session of that key; null if it is not there. */
+  /** Returns the session that Pound holds for the key, or null if it holds none. */
   @Nullable HttpSession get(HttpKey key) {
     Dump last = dump;
     HttpSession told = last == null ? null : mirror.get(key, last);
@@ -65,7 +66,7 @@ final class HeldSessions {
     return held == null ? null : time.withPoundAge(held);
   }
 
-  /** How many there are. */
+  /** Returns the number of sessions in Pound, or 0 before the first dump. */
   int size() {
     Dump last = dump;
     if (last == null) {
@@ -78,12 +79,12 @@ final class HeldSessions {
     return size;
   }
 
-  /** These are about to be sent. */
+  /** Records sessions that are about to be sent to Pound. */
   void sending(List<HttpSession> sessions) {
     written.add(sessions);
   }
 
-  /** They were not, or nobody knows. */
+  /** Forgets sessions whose sending failed or has an unknown outcome. */
   void notSent(List<HttpSession> sessions) {
     sessions.forEach(session -> written.remove(session.key()));
   }

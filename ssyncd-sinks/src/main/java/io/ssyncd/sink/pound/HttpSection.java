@@ -12,14 +12,16 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** Reads {@code http}: the Pounds of this host and their farms. */
+/**
+ * Parses the {@code http} section of the configuration, which describes this host's Pound farms.
+ */
 public final class HttpSection {
   private HttpSection() {}
 
   /**
-   * What opens the farms.
+   * Parses the section and returns the endpoint factory for the farms.
    *
-   * @param most how many sessions the cluster holds
+   * @param most the maximum number of replicated sessions
    * @param data the daemon's data directory
    */
   public static PoundEndpoints read(KindSettings http, int most, Path data) {
@@ -83,7 +85,10 @@ public final class HttpSection {
             Duration.ofMinutes(5)));
   }
 
-  /** It is run, and reached, from wherever the daemon was started. */
+  /**
+   * Reads a required path. It must be absolute, so that it does not depend on the daemon's working
+   * directory.
+   */
   private static Path absolute(KindSettings poundctl, String key) {
     String text = poundctl.required(key);
     Path path = poundctl.path(key, "/");

@@ -13,14 +13,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class LostSessions {
-  /** Rewriting this many sessions would use much of the second that a takeover may take. */
+  /** Rewriting this many sessions would use much of the one second that a failover may take. */
   private static final int MANY = 2_000;
 
   private final PoundLink link;
   private final ChangedSessions pending;
   private final AtomicInteger count = new AtomicInteger();
 
-  /** The replicated table if this member was a standby at its last write; otherwise null. */
+  /** The replicated state if this member was a standby at its last write; otherwise null. */
   private volatile @Nullable TableView standbyTable;
 
   LostSessions(PoundLink link, ChangedSessions pending) {
@@ -28,16 +28,19 @@ final class LostSessions {
     this.pending = pending;
   }
 
-  /** Restarts the count. Call it just before the write takes the pending sessions. */
+  /**
+   * Resets the count of lost sessions. Call this method just before a write takes the pending
+   * sessions.
+   */
   void writeStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;
     count.set(0);
   }
 
   /**
-   * Queues a session that Pound deleted or did not store. A standby skips one that has expired in
-   * the cluster too: Pound expires a minute's worth at once, and comparing them all would use up
-   * the CPU budget of the writes.
+   * Queues a session that Pound deleted or did not store. A standby skips a session that has also
+   * expired in the replicated state. Pound expires a minute's worth of sessions at once, and
+   * comparing them all would exhaust the CPU budget for writes.
    */
   void add(HttpKey key) {
     TableView table = standbyTable;
@@ -52,7 +55,7 @@ final class LostSessions {
     }
   }
 
-  /** Returns whether this standby's Pound has lost enough sessions to delay a takeover. */
+  /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
   boolean wouldDelayTakeover() {
     return standbyTable != null && count.get() >= MANY;
   }

@@ -26,18 +26,25 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds replicated sessions that this host's Pound would refuse because of its configuration.
  *
- * <p>A session whose backend exists here is always a problem. A session whose backend or service is
- * absent is a problem only if the leader still has that backend. This is assumed if the leader's
- * configuration differs, or if the leader has just replicated such a session.
+ * <p>A refused session whose backend exists on this host is always a problem. A session whose
+ * backend or service is missing on this host is a problem only if the leader still has that
+ * backend. This is assumed if the leader's configuration differs, or if the leader has just
+ * replicated such a session.
  *
  * <p>New sessions are checked as they are applied. All sessions are scanned only after a relevant
  * change and while there is a problem, so that a healthy farm costs almost nothing.
  */
 final class Misfits {
-  /** For this long, a replicated session proves that the leader has its backend. */
+  /**
+   * After the leader replicates a session, it is assumed to have that session's backend for this
+   * long.
+   */
   private static final Duration IN_USE = Duration.ofMinutes(1);
 
-  /** Bounds both sets of backends. Beyond it, only the configurations' digests decide. */
+  /**
+   * The maximum number of tracked backends per collection. For further backends, only the
+   * comparison of the configuration digests decides.
+   */
   private static final int MAX_BACKENDS = 4096;
 
   private record Backend(long listener, long service, long backend) {
@@ -46,14 +53,17 @@ final class Misfits {
     }
   }
 
-  /** What a scan depends on, apart from the sessions. */
+  /** The inputs of a scan other than the sessions. A change in them triggers a new scan. */
   private record Inputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
 
   private final PoundLink link;
   private final Scope scope;
   private final AtomicBoolean scanDue = new AtomicBoolean();
 
-  /** When the current leader last replicated a session of a backend that is absent here. */
+  /**
+   * For each backend that this host lacks, the time at which the current leader last replicated one
+   * of its sessions.
+   */
   private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
 
   private volatile Optional<String> leadersDigest = Optional.empty();
@@ -61,7 +71,7 @@ final class Misfits {
   private volatile Readiness asFollower = Readiness.READY;
   private volatile Readiness asLeader = Readiness.READY;
 
-  // Owned by the thread that calls check.
+  // Only the thread that runs the periodic check accesses the following fields.
   private @Nullable Inputs scanned;
   private Set<Backend> removedEverywhere = Set.of();
 
@@ -70,12 +80,18 @@ final class Misfits {
     this.scope = Scope.farm(link.config().farm());
   }
 
-  /** Returns the warning about sessions whose backends exist here. From any thread. */
+  /**
+   * Returns the warning about sessions that Pound would refuse although their backends exist on
+   * this host. May be called from any thread.
+   */
   Optional<Warning> warning() {
     return Optional.ofNullable(warning);
   }
 
-  /** Records the digest of the leader's configuration; empty on the leader. From any thread. */
+  /**
+   * Records the digest of the leader's pound.cfg, which is empty if this member is the leader. May
+   * be called from any thread.
+   */
   void learnLeadersDigest(Optional<String> digest) {
     leadersDigest = digest;
   }
@@ -103,7 +119,10 @@ final class Misfits {
     }
   }
 
-  /** A backend that pound.cfg disables counts as absent. */
+  /**
+   * Returns whether the reason means that the local pound.cfg lacks the session's listener, service
+   * or backend. A disabled backend counts as missing.
+   */
   private static boolean isAbsent(Reason reason) {
     return reason == Reason.UNKNOWN_LISTENER
         || reason == Reason.UNKNOWN_SERVICE
@@ -112,14 +131,18 @@ final class Misfits {
   }
 
   /**
-   * Returns the result of the last check. A backend that this host lacks stops counting as soon as
-   * it leads, or it would hand leadership back before the next check. From any thread.
+   * Returns the result of the last check. Missing backends stop counting as soon as this member
+   * becomes leader; otherwise it would transfer leadership back before the next check. May be
+   * called from any thread.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
   }
 
-  /** Determines whether the running Pound would accept the sessions. For one thread. */
+  /**
+   * Determines whether the running Pound would accept the replicated sessions. Only one thread may
+   * call this method.
+   */
   void check(TableView table) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
@@ -159,13 +182,15 @@ final class Misfits {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Only a comparison with another member's configuration proves that it lacks them too.
+    // Only a comparison with the leader's configuration proves that these backends were removed
+    // cluster-wide.
     removedEverywhere = leaders.isPresent() ? removed : Set.of();
     return refused;
   }
 
   private void report(Map<Reason, Long> refused) {
-    // The warning comes first, so that a reader of the readiness finds the matching warning.
+    // Set the warning first, so that a thread that sees the new readiness also sees the matching
+    // warning.
     warning =
         refused.entrySet().stream()
             .filter(each -> each.getKey().isFaultOfHost())

@@ -38,19 +38,28 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A farm's Pound: one link, shared by its source and its sink, and the thread of their timers. */
+/**
+ * Combines everything that ssyncd needs for one farm's Pound: the session reader and writer, their
+ * shared connection, and a thread for periodic tasks.
+ */
 public final class PoundEndpoint implements Endpoint {
   private static final Logger log = LoggerFactory.getLogger(PoundEndpoint.class);
 
-  /** Whether somebody sets the clock is seen on followers too, who may lead soon. */
+  /**
+   * How often the clock is checked for steps. Followers check too, because they may soon become
+   * leader.
+   */
   private static final long CLOCK_MS = 1000;
 
   private static final long REFRESH_MS = 5_000;
 
-  /** What is disabled within so long before a leader dies is not known to the next one. */
+  /**
+   * How often the leader polls Pound for disabled services and backends. A change within this time
+   * before the leader fails is lost.
+   */
   private static final long MAINTENANCE_MS = 2_000;
 
-  /** So often a follower asks a tool that has failed whether it does still. */
+  /** How often a follower checks whether a failed poundctl works again. */
   private static final long ASK_AGAIN_MS = 15_000;
 
   private static final long MOST_TICK_MS = 500;
@@ -68,19 +77,19 @@ public final class PoundEndpoint implements Endpoint {
   private final ReadinessPoller misfitScan;
 
   /**
-   * Opens the link; does not wait for Pound.
+   * Starts connecting to Pound in the background.
    *
-   * @param configuration the farm's pound.cfg, if one is known
+   * @param configuration the farm's pound.cfg, if known
    */
   public PoundEndpoint(PoundLinkConfig config, Optional<Path> configuration) {
     this(config, configuration, Optional.empty());
   }
 
   /**
-   * Opens the link; does not wait for Pound.
+   * Starts connecting to Pound in the background.
    *
-   * @param configuration the farm's pound.cfg, if one is known
-   * @param tool Pound's own tool, if writes are read back by it
+   * @param configuration the farm's pound.cfg, if known
+   * @param tool the poundctl settings, if poundctl should also verify writes
    */
   public PoundEndpoint(
       PoundLinkConfig config, Optional<Path> configuration, Optional<PoundctlTool> tool) {
@@ -88,11 +97,12 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Opens the link; does not wait for Pound.
+   * Starts connecting to Pound in the background.
    *
-   * @param configuration the farm's pound.cfg, if one is known
-   * @param tool Pound's own tool, if writes are read back by it
-   * @param kept a directory of this daemon's alone, where it keeps what Pounds have read
+   * @param configuration the farm's pound.cfg, if known
+   * @param tool the poundctl settings, if poundctl should also verify writes
+   * @param kept a private directory in which the daemon caches the configuration that each Pound
+   *     loaded
    */
   public PoundEndpoint(
       PoundLinkConfig config,
@@ -139,7 +149,7 @@ public final class PoundEndpoint implements Endpoint {
         known.look();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // closing
+      Thread.currentThread().interrupt(); // The interrupt means that the endpoint is closing.
     }
   }
 
@@ -149,11 +159,14 @@ public final class PoundEndpoint implements Endpoint {
         known.askAgain();
       }
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // closing
+      Thread.currentThread().interrupt(); // The interrupt means that the endpoint is closing.
     }
   }
 
-  /** A timer that throws would never run again. */
+  /**
+   * Runs a task and logs any runtime exception, because a scheduled task that throws is never run
+   * again.
+   */
   private void guarded(Runnable task) {
     try {
       task.run();
@@ -192,8 +205,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Lets the source learn which sessions the cluster has dropped. Otherwise it would thin out the
-   * next request of such a client as a refresh, and the session would not be replicated again.
+   * Compares Pound with the replicated state again after an operator deleted sessions from the
+   * cluster. Otherwise the next request of such a client would be throttled as a mere refresh, and
+   * its session would not be replicated again.
    */
   private void compareAfterDrop() {
     if (source.reporting()) {
@@ -201,7 +215,7 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  /** The link, for its status. */
+  /** Returns the connection to Pound, for status queries. */
   public PoundLink link() {
     return link;
   }
@@ -213,8 +227,8 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Of a service of type BASIC it is, and of one that the configuration does not name; and what
-   * looks like user and password, for it may have been one.
+   * Returns whether a session key may contain credentials. That is the case if its service has the
+   * type BASIC or is unknown, or if the key looks like a Base64-encoded user name and password.
    */
   @Override
   public boolean isSecret(SessionKey key) {
@@ -256,7 +270,10 @@ public final class PoundEndpoint implements Endpoint {
     return farm(kept.key()).map(known -> known.shown((HttpSession) kept)).orElse(Fields.NONE);
   }
 
-  /** What is known of the farm that a session is of. */
+  /**
+   * Returns the farm's Pound configuration. Empty if it is unknown, or if the key is not a Pound
+   * session key.
+   */
   private Optional<PoundFarm> farm(SessionKey key) {
     return key instanceof HttpKey ? Optional.ofNullable(link.farm().farm()) : Optional.empty();
   }
@@ -292,7 +309,10 @@ public final class PoundEndpoint implements Endpoint {
     return Optional.of(polled.worse(monitor.connectionState()));
   }
 
-  /** The result is read from {@link Misfits#readiness}, because it depends on the current role. */
+  /**
+   * Runs the scan and always returns READY. The real result is read from {@link Misfits#readiness},
+   * because it depends on the current Raft role.
+   */
   private Readiness scanMisfits(TableView table) {
     misfits.check(table);
     return Readiness.READY;

@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** Opens the Pounds of this host's farms. Thread-safe. */
+/** The factory for the endpoints of this host's Pound farms. Thread-safe. */
 public final class PoundEndpoints implements EndpointFactory {
   private final Function<String, PoundLinkConfig> links;
   private final Map<String, Path> configurations;
@@ -29,20 +29,21 @@ public final class PoundEndpoints implements EndpointFactory {
   private final Map<String, PoundctlTool> tools;
   private final Optional<Path> kept;
 
-  /** A factory of farms whose writes are read back by a dump alone. */
+  /** Creates a factory whose farms verify writes with a session dump only, without poundctl. */
   public PoundEndpoints(
       Function<String, PoundLinkConfig> links, Map<String, Path> configurations, String pattern) {
     this(links, configurations, pattern, Map.of());
   }
 
   /**
-   * A factory.
+   * Creates a factory.
    *
-   * @param links how a farm's Pound is reached; such as {@link PoundLinkConfig#of}
-   * @param configurations the pound.cfg of farms that have one by name
-   * @param pattern where that of others is: {@code %s} stands for the farm's name; empty for
-   *     nowhere
-   * @param tools Pound's own tool, for farms whose writes are read back by it
+   * @param links returns the connection settings for a farm name, such as {@link
+   *     PoundLinkConfig#of}
+   * @param configurations the explicitly configured pound.cfg paths, by farm
+   * @param pattern the pound.cfg path for other farms, with {@code %s} for the farm's name; empty
+   *     for none
+   * @param tools the poundctl settings of the farms whose writes poundctl should also verify
    */
   public PoundEndpoints(
       Function<String, PoundLinkConfig> links,
@@ -53,15 +54,16 @@ public final class PoundEndpoints implements EndpointFactory {
   }
 
   /**
-   * A factory.
+   * Creates a factory.
    *
-   * @param links how a farm's Pound is reached; such as {@link PoundLinkConfig#of}
-   * @param configurations the pound.cfg of farms that have one by name
-   * @param pattern where that of others is: {@code %s} stands for the farm's name; empty for
-   *     nowhere
-   * @param tools Pound's own tool, for farms whose writes are read back by it
-   * @param kept a directory of this daemon's alone, where it keeps what Pounds have read: a
-   *     pound.cfg that is changed later then describes them still after a restart of the daemon
+   * @param links returns the connection settings for a farm name, such as {@link
+   *     PoundLinkConfig#of}
+   * @param configurations the explicitly configured pound.cfg paths, by farm
+   * @param pattern the pound.cfg path for other farms, with {@code %s} for the farm's name; empty
+   *     for none
+   * @param tools the poundctl settings of the farms whose writes poundctl should also verify
+   * @param kept a private directory that caches the configuration that each Pound loaded, so that
+   *     it is still known after pound.cfg changes and the daemon restarts
    */
   public PoundEndpoints(
       Function<String, PoundLinkConfig> links,
@@ -93,12 +95,12 @@ public final class PoundEndpoints implements EndpointFactory {
         kept);
   }
 
-  /** How the Pound of a farm is reached and followed. */
+  /** Returns the connection and replication settings for a farm's Pound. */
   public PoundLinkConfig link(String farm) {
     return links.apply(farm);
   }
 
-  /** Pound's own tool, for farms whose writes are read back by it. */
+  /** Returns the poundctl settings by farm name, for the farms that have them. */
   public Map<String, PoundctlTool> tools() {
     return tools;
   }
@@ -139,7 +141,9 @@ public final class PoundEndpoints implements EndpointFactory {
     return record instanceof HttpSession http ? ShownPlace.elsewhere(http) : Fields.NONE;
   }
 
-  /** Where the pound.cfg of a farm is, if there is a place for it. */
+  /**
+   * Returns the path of a farm's pound.cfg, or empty if neither a path nor a pattern is configured.
+   */
   public Optional<Path> configuration(String farm) {
     Path named = configurations.get(farm);
     if (named != null) {

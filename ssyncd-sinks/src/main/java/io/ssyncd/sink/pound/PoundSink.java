@@ -34,29 +34,40 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes into a farm's Pound what is missing or older there. An operator's write is a dump, the
- * difference, and a second dump as the read-back; two at most, for dumping under load has crashed
- * 2.8a.15. Where Pound's own tool is configured, that is asked as well, see {@link ReadBack}. A
- * follower's looks at what changed, and mostly needs no dump, see {@link HeldSessions}; so does
- * that of a promotion, which is read back when clients can come, see {@link PromotionReadBack}.
+ * Writes missing and outdated sessions into a farm's Pound. A write that an operator requests takes
+ * a dump, sends the differences, and verifies them with a second dump. It never takes more than
+ * two, because dumps under load have crashed Pound 2.8a.15. If configured, poundctl also verifies
+ * the write; see {@link ReadBack}. Standby sync compares only changed sessions and usually needs no
+ * dump; see {@link HeldSessions}. A promotion does the same, and verifies in the background; see
+ * {@link PromotionReadBack}.
  *
- * <p>Nothing is sent that the farm's configuration, as the running process read it, does not name:
- * a wrong service number kills Pound. Pound cannot delete: what it has beyond the table is counted
- * as extra.
+ * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
+ * because an invalid service index crashes Pound. Pound cannot delete sessions, so those that are
+ * not in the replicated state are counted as extra.
  *
- * <p>While Pound takes a session it drops the events of its clients. Every write that may have
- * overlapped with traffic is therefore followed by a dump, at the latest by a {@link CatchUpDump}.
+ * <p>While Pound processes a written session, it drops its clients' session events. Every write
+ * that may have overlapped with traffic is therefore followed by a dump, at the latest by a {@link
+ * CatchUpDump}.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
 
-  /** A dump that ended so lately need not be asked for again: that after connecting, mostly. */
+  /**
+   * A dump that is younger than this is reused. This mostly applies to the dump taken right after
+   * connecting.
+   */
   private static final Duration FRESH = Duration.ofSeconds(2);
 
-  /** How many sessions are written at most that only moved a little, see {@link WritePlan}. */
+  /**
+   * The maximum number of sessions that a promotion rewrites only for a slightly newer timestamp;
+   * see {@link WritePlan}.
+   */
   private static final int REFRESHES = 1_000;
 
-  /** The same of each write of many. */
+  /**
+   * The maximum number of sessions that one standby sync write rewrites only for a slightly newer
+   * timestamp.
+   */
   private static final int ROUTINE_REFRESHES = 100;
 
   private final PoundLink link;
@@ -73,23 +84,26 @@ public final class PoundSink implements SessionSink {
   private final ReentrantLock writing = new ReentrantLock();
   private final CatchUpDump catchUp;
 
-  /** What Pound had that the cluster did not know, when all was looked at last. */
+  /**
+   * The number of sessions that Pound had but the replicated state lacked at the last full
+   * comparison.
+   */
   private long extra;
 
   /**
-   * A sink that writes through that link.
+   * Creates a sink that writes through the given connection.
    *
-   * @param tool asks Pound what it holds after a write, beside its dump
+   * @param tool if present, poundctl verifies writes in addition to the dump
    */
   public PoundSink(PoundLink link, Optional<PoundctlTool> tool) {
     this(link, tool, Optional.empty());
   }
 
   /**
-   * A sink that writes through that link.
+   * Creates a sink that writes through the given connection.
    *
-   * @param tool asks Pound what it holds after a write, beside its dump
-   * @param maintenance knows what is disabled in the leader's Pound
+   * @param tool if present, poundctl verifies writes in addition to the dump
+   * @param maintenance tracks the services and backends that are disabled in the leader's Pound
    */
   PoundSink(PoundLink link, Optional<PoundctlTool> tool, Optional<MaintenanceLink> maintenance) {
     this.maintenance = maintenance;
@@ -106,7 +120,10 @@ public final class PoundSink implements SessionSink {
     link.whenGone(lost::add);
   }
 
-  /** What was written before that dump and is not in it is to be looked at again. */
+  /**
+   * Updates the view of Pound's sessions from a dump, and queues the written sessions that the dump
+   * lacks for the next write.
+   */
   private void goBy(Dump dump) {
     held.by(dump).forEach(lost::add);
   }
@@ -147,8 +164,8 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Writes only these records. A full comparison would also restore the sessions that the serving
-   * Pound has deleted, while their deletions are still held back from the cluster.
+   * Writes only the given records. A full comparison would also restore sessions that the serving
+   * Pound has deleted, while the replication of those deletions is still delayed.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -208,7 +225,8 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       plan(order, null, farm, description, tally, before);
     } else {
-      // A process that was not written, and an operator, have everything looked at.
+      // Compare all sessions if an operator requested the write, or if this Pound process has never
+      // been written to.
       long clockErrorMs = link.time().errorMs();
       boolean afterClockStep = link.time().needsRewrite();
       boolean some = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -241,9 +259,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * What is to be written.
+   * Determines the sessions to write.
    *
-   * @param only these may be otherwise in Pound; null for any
+   * @param only the keys to compare, or null to compare all sessions
    */
   private WritePlan plan(
       WriteOrder order,
@@ -313,7 +331,9 @@ public final class PoundSink implements SessionSink {
     }
   }
 
-  /** What operators disabled in the leader's Pound is disabled here as well. */
+  /**
+   * Applies the enabled or disabled state of the leader's services and backends to the local Pound.
+   */
   private void maintain(PoundFarm farm, WriteOrder order, ScopeReport.Tally tally)
       throws InterruptedException {
     if (maintenance.isPresent()) {
@@ -332,10 +352,11 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * What Pound holds: the last dump, and what it told since, do for a dry run, for a promotion,
-   * after which Pound is asked at once, and for a routine write. For that not after a write that
-   * was broken off: Pound has told nothing since, so a routine write, which is for Pounds without
-   * traffic, has to listen first. A serving write never asks a Pound that answers for a dump.
+   * Returns a dump to compare against, reusing the last one where possible. A dry run, a promotion
+   * and standby sync accept a dump of any age, because later events keep it current. After an
+   * interrupted write Pound sends no events, so standby sync requests a new dump and skips this
+   * write; it must first learn whether Pound has traffic. A write to a serving Pound never requests
+   * a dump if the last one succeeded.
    */
   private Dump look(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
@@ -400,8 +421,8 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * The dump also has what clients changed while Pound was written, of which it tells nothing; so
-   * it is asked for even where the tool tells what is there.
+   * Verifies written sessions. A dump is requested even if poundctl is available, because only a
+   * dump shows what clients changed while Pound's events were suppressed by the write.
    */
   private void readBack(
       PoundConnection pound,
@@ -420,7 +441,8 @@ public final class PoundSink implements SessionSink {
       throw SessionWriter.calledOff(progress, e);
     }
     goBy(after);
-    // The tool lists all there is, which is too much for one write of many.
+    // poundctl always lists all sessions, which is too expensive for the frequent writes of standby
+    // sync.
     ReadBack.Listing listing =
         tool.isEmpty() || routine ? null : tool.get().listing(sessions, tally);
     ReadBack back =
@@ -428,7 +450,7 @@ public final class PoundSink implements SessionSink {
     sessions.forEach(session -> back.judge(session, tally));
   }
 
-  /** Looks whether Pound's tool could be run now. */
+  /** Checks whether poundctl can currently be run, and updates the warning. */
   void lookAtTool() {
     tool.ifPresent(PoundctlReadBack::look);
   }
@@ -438,7 +460,10 @@ public final class PoundSink implements SessionSink {
     return link.isUnwritten();
   }
 
-  /** Reports a Pound that was restarted, and a standby's Pound that has lost many sessions. */
+  /**
+   * Returns this farm if it needs a rewrite, because Pound was restarted or a standby's Pound has
+   * lost many sessions.
+   */
   @Override
   public Set<Scope> emptied() {
     return isUnwritten() || lost.wouldDelayTakeover() ? Set.of(scope) : Set.of();

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks Pound's own tool what is there after a write, where one is configured. */
+/** Verifies a write by listing Pound's sessions with poundctl. */
 final class PoundctlReadBack {
   private static final Logger log = LoggerFactory.getLogger(PoundctlReadBack.class);
 
@@ -23,10 +23,12 @@ final class PoundctlReadBack {
   private final PoundctlTool tool;
   private final Poundctl poundctl;
 
-  /** The tool's last failure; null if it did not fail since. */
+  /**
+   * The warning about the last failure of poundctl, or null if it has recovered or never failed.
+   */
   private volatile @Nullable Warning failed;
 
-  /** Whether the tool could not be run when it was last looked at. */
+  /** Whether the last check found that poundctl cannot be run. */
   private boolean unfit;
 
   PoundctlReadBack(Feed feed, PoundctlTool tool, int maxSessions) {
@@ -35,7 +37,9 @@ final class PoundctlReadBack {
     this.poundctl = new Poundctl(tool, maxSessions);
   }
 
-  /** What the tool lists of these sessions; null if it failed. */
+  /**
+   * Returns the backends that poundctl lists for the given sessions, or null if poundctl failed.
+   */
   ReadBack.@Nullable Listing listing(List<HttpSession> sessions, ScopeReport.Tally tally)
       throws InterruptedException {
     ReadBack.Listing listing = new ReadBack.Listing(feed.name(), sessions);
@@ -55,7 +59,10 @@ final class PoundctlReadBack {
     }
   }
 
-  /** Looks whether the tool could be run now, so that nobody has to write to learn that. */
+  /**
+   * Checks whether poundctl can be run, so that a problem is reported without waiting for the next
+   * write.
+   */
   void look() {
     Optional<String> objection = ProgramFile.objection(tool.program());
     if (objection.isPresent()) {
@@ -71,7 +78,7 @@ final class PoundctlReadBack {
     unfit = objection.isPresent();
   }
 
-  /** What is wrong with it. */
+  /** Returns the warning about the last failure of poundctl, if there is one. */
   Optional<Warning> warning() {
     return Optional.ofNullable(failed);
   }

@@ -19,14 +19,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The dump after a promotion, for which no client waits: it proves that Pound tells of its
- * sessions, has what clients changed while it was written, and shows what was written. What is
- * missing is said, and left to the next write, for there may be traffic.
+ * Verifies a promotion's write with a background dump, so that clients do not wait for it. The dump
+ * confirms that Pound sends session events, recovers what clients changed during the write, and
+ * shows the written sessions. Missing sessions raise a warning and are left to the next write,
+ * because Pound may already have traffic.
  */
 final class PromotionReadBack {
   private static final Logger log = LoggerFactory.getLogger(PromotionReadBack.class);
 
-  /** How long it is said; the log says it for good. */
+  /**
+   * How long the warning about missing sessions stays in the status. The log keeps a permanent
+   * record.
+   */
   private static final Duration SHOWN = Duration.ofMinutes(10);
 
   private final PoundLink link;
@@ -37,7 +41,9 @@ final class PromotionReadBack {
   private record Missing(Warning warning, long nanos) {}
 
   /**
-   * @param sink goes by the dump from then on
+   * Creates the verifier.
+   *
+   * @param sink receives the dump when it is complete
    */
   PromotionReadBack(PoundLink link, Feed feed, Consumer<Dump> sink) {
     this.sink = sink;
@@ -45,7 +51,7 @@ final class PromotionReadBack {
     this.feed = feed;
   }
 
-  /** Asks for the dump, and does not wait for it. */
+  /** Requests the verifying dump without waiting for it. */
   void begin(PoundConnection pound, List<HttpSession> written)
       throws IOException, InterruptedException {
     missing = null;
@@ -54,7 +60,8 @@ final class PromotionReadBack {
             .request()
             .thenAccept(
                 after -> {
-                  // Of a deaf Pound nothing is known; its link says so.
+                  // A Pound that sends no session events cannot be verified. The connection raises
+                  // its own warning about that.
                   if (after.liveness() != Dump.Liveness.DEAF) {
                     link.later(
                         () -> {
@@ -86,7 +93,10 @@ final class PromotionReadBack {
     }
   }
 
-  /** What was missing. */
+  /**
+   * Returns the warning about sessions that were missing after the last promotion, unless it has
+   * timed out.
+   */
   Optional<Warning> warning() {
     Missing last = missing;
     return last == null || System.nanoTime() - last.nanos() > SHOWN.toNanos()

@@ -15,18 +15,18 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds what a Pound was found to have against what was written. The dump knows keys, backends and
- * times; Pound's tool, where there is one, knows keys and backends, and by another way: a session
- * has to be in its list, however the dump came out.
+ * Compares Pound's sessions after a write with the sessions that were written. The dump provides
+ * keys, backends and timestamps. If configured, poundctl independently provides keys and backends,
+ * and a session must then be in its list regardless of the dump.
  *
- * @param mirror what the dump, and Pound's words since, said
- * @param listing what the tool said; null without one
- * @param config tells what has expired meanwhile
+ * @param mirror Pound's sessions according to the dump and later events
+ * @param listing the result of poundctl, or null if it was not used
+ * @param config determines which sessions have expired in the meantime
  */
 record ReadBack(
     Mirror mirror, Dump after, @Nullable Listing listing, @Nullable FarmConfig config, long nowMs) {
 
-  /** Counts a session as applied, mismatched or expired. */
+  /** Counts a written session as applied, mismatched or expired. */
   void judge(HttpSession wanted, ScopeReport.Tally tally) {
     HttpSession there = mirror.get(wanted.key(), after);
     boolean asNew = there != null && WritePlan.asNew(there, wanted);
@@ -63,18 +63,18 @@ record ReadBack(
     }
   }
 
-  /** Of the written sessions, at which backends the tool lists them. */
+  /** Collects the backend that poundctl lists for each written session. */
   static final class Listing implements Poundctl.Sessions {
     private static final long NOWHERE = -1;
 
     private final String farm;
     private final Map<HttpKey, Long> backends = new HashMap<>();
 
-    /** Nothing is listed yet. */
+    /** Creates a listing in which every written session starts as not listed. */
     Listing(String farm, List<HttpSession> written) {
       this.farm = farm;
       for (HttpSession session : written) {
-        // Longer keys are no business of the tool's.
+        // poundctl cannot print longer keys, so they are not checked.
         if (session.key().key().length() <= Poundctl.MAX_KEY_BYTES) {
           backends.put(session.key(), NOWHERE);
         }
@@ -89,7 +89,10 @@ record ReadBack(
       }
     }
 
-    /** The backend's position, {@link #NOWHERE} if it is not listed; null if that is not known. */
+    /**
+     * Returns the listed backend index, {@link #NOWHERE} if poundctl did not list the session, or
+     * null if the key is not checked.
+     */
     @Nullable Long backend(HttpKey key) {
       return backends.get(key);
     }

@@ -15,9 +15,10 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Sends sessions to a Pound, in pieces of whole frames. Writing a session costs Pound about forty
- * times as much as dumping it. A routine write therefore has at most one piece in flight, because a
- * promotion would have to wait for it, and it leaves a Pound that has clients half of its time.
+ * Sends sessions to Pound in chunks of complete frames. Writing a session costs Pound about forty
+ * times as much as dumping it. Standby sync therefore keeps at most one chunk in flight, because a
+ * promotion would have to wait for it. If Pound is serving clients, standby sync also pauses for
+ * half of the time.
  */
 final class SessionWriter {
   private final Feed feed;
@@ -34,18 +35,24 @@ final class SessionWriter {
     this.held = held;
   }
 
-  /** Returns how many sessions the running write has yet to send; empty before it sends any. */
+  /**
+   * Returns how many sessions the running write has yet to send, or empty if sending has not
+   * started.
+   */
   OptionalLong left() {
     int now = left;
     return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
   }
 
-  /** Resets {@link #left}. Call it after the read-back, during which no session is left to send. */
+  /**
+   * Resets {@link #left}. Call this method after verification, so that zero remaining sessions are
+   * reported until then.
+   */
   void writeEnded() {
     left = -1;
   }
 
-  /** Sends them in their order, and waits until Pound has worked them off. */
+  /** Sends the sessions in order, and waits until Pound has processed them. */
   void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     int most = pound.sendBytes();
@@ -90,7 +97,12 @@ final class SessionWriter {
     }
     buffer.clear();
     sent += piece.size();
-    left = Math.max(1, all - sent); // Pound has yet to process this piece.
+    left =
+        Math.max(
+            1,
+            all
+                - sent); // Report at least one remaining session, because Pound has yet to process
+                         // this chunk.
     piece.clear();
     if (order.routine() && sent < all) {
       pound.awaitTaken();

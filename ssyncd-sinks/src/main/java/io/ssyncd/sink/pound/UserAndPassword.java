@@ -5,17 +5,23 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.regex.Pattern;
 
-/** What clients send to services of type BASIC: {@code user:password} in Base64 (RFC 7617). */
+/**
+ * Recognizes session keys that are HTTP Basic credentials: {@code user:password} in Base64 (RFC
+ * 7617).
+ */
 final class UserAndPassword {
   private static final Pattern BASE64 =
       Pattern.compile("(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?");
 
-  /** What stands for bytes that are no UTF-8. */
+  /** The character that the decoder substitutes for invalid UTF-8. */
   private static final char REPLACEMENT = '\uFFFD';
 
   private UserAndPassword() {}
 
-  /** Whether a session's key looks like that: hardly any other is printable text with a colon. */
+  /**
+   * Returns whether the key is Base64 for printable text with a colon. Other kinds of key rarely
+   * have that form.
+   */
   static boolean is(Bytes key) {
     String text = new String(key.toArray(), StandardCharsets.ISO_8859_1);
     if (!BASE64.matcher(text).matches()) {

@@ -19,25 +19,26 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is missing or older in a Pound, and what of that may be written to it. All sessions here
- * carry the positions of that Pound.
+ * The sessions that are missing or outdated in Pound and may be written to it. All sessions use the
+ * indexes of that Pound.
  *
- * @param wanted to be written, what was used last first: its client is the most likely to come next
- * @param inPlace how many are there already, as new or newer
- * @param known how many of the table's are there at all
+ * @param wanted the sessions to write, most recently used first, because those clients are the most
+ *     likely to return soon
+ * @param inPlace the number of sessions that are already up to date in Pound
+ * @param known the number of replicated sessions that Pound has in any state
  */
 record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
 
   /**
-   * Compares.
+   * Builds a plan by comparing replicated sessions with Pound's.
    *
-   * @param records what the cluster holds of the farm, or what of it may be otherwise in Pound
-   * @param held what Pound holds
-   * @param farm what Pound has read; null if that is not known
-   * @param description why it is not
-   * @param refreshes so many are written at most that could {@linkplain #canWait wait}
-   * @param refused gets the keys of what is refused for now
-   * @param tally gets what is in place and what is refused
+   * @param records all of the farm's replicated sessions, or only those that may have changed
+   * @param held Pound's current sessions
+   * @param farm the configuration that Pound loaded, or null if it is unknown
+   * @param description explains why the configuration is unknown
+   * @param refreshes the maximum number of {@linkplain #canWait minor refreshes} to write
+   * @param refused receives the keys of sessions that cannot be written yet
+   * @param tally counts the unchanged and refused sessions
    */
   static WritePlan of(
       Iterable<SessionRecord> records,
@@ -82,7 +83,8 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
           && room-- <= 0) {
         inPlace++;
       } else if (here != null) {
-        // Two records have one place when the cluster knows a session by an older name as well.
+        // Two records map to the same Pound key if a session is also replicated under an older key
+        // form. The newer record wins.
         wanted.merge(here.key(), here, WritePlan::newer);
       }
     }
@@ -93,9 +95,9 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
   }
 
   /**
-   * Whether a session is there, and only seems to be older than it is, by less than a quarter of
-   * its TTL. That does no harm but to a client who comes back in the last quarter; and busy
-   * sessions are used so often that Pound would do nothing else than take what they moved by.
+   * Returns whether Pound's copy differs only by a timestamp that is less than a quarter of the TTL
+   * behind. That harms only a client that returns in the last quarter of its TTL. Writing every
+   * such refresh of busy sessions would use all of Pound's time.
    */
   private static boolean canWait(HttpSession there, HttpSession here, PoundFarm farm, long nowMs) {
     FarmConfig.Service service = farm.service(here.key());
@@ -109,7 +111,10 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
     return other.lastAccessMs() > one.lastAccessMs() ? other : one;
   }
 
-  /** Where a session is and which one, without its key: that may be a secret. */
+  /**
+   * Describes a session by its listener, service and backend. The key is hashed, because it may be
+   * a secret.
+   */
   static String where(HttpSession session) {
     HttpKey key = session.key();
     return "listener "
@@ -125,9 +130,9 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
   }
 
   /**
-   * The same of a session that has no place here.
+   * Describes a session whose service or backend this host's Pound lacks.
    *
-   * @param key with positions, if its service has some
+   * @param key the key with Pound's indexes, or null if the service does not exist locally
    */
   private static String lost(HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())
@@ -144,8 +149,9 @@ record WritePlan(List<HttpSession> wanted, long inPlace, long known) {
   }
 
   /**
-   * Whether Pound has a session as new as the cluster has it. A newer one in Pound wins, whatever
-   * its backend; of equally old ones the cluster's backend does. Pound keeps whole seconds.
+   * Returns whether Pound's session is at least as recent as the replicated one, compared in whole
+   * seconds. A newer session in Pound wins regardless of its backend. With equal timestamps, the
+   * backends must match.
    */
   static boolean asNew(HttpSession there, HttpSession wanted) {
     return asNew(there, wanted, wanted);

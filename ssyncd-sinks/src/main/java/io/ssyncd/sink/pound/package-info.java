@@ -1,7 +1,8 @@
 /**
- * Writes sessions into the local Pound: compares by a dump, sends what is missing or older and what
- * the farm's configuration allows, reads back by a second dump. {@link
- * io.ssyncd.sink.pound.PoundEndpoint} puts source and sink of a farm on one link.
+ * Writes replicated sessions into the local Pound. A write compares the replicated state with a
+ * dump of Pound's sessions, sends the missing or outdated sessions that the farm's configuration
+ * allows, and verifies them with a second dump. Start with {@link
+ * io.ssyncd.sink.pound.PoundEndpoint}, which shares one connection between reading and writing.
  *
  * <p>Standby sync compares only the sessions that log entries changed or that Pound dropped, up to
  * 65,536; beyond that it compares all sessions. A written session counts as present until a dump
@@ -10,9 +11,9 @@
  * quarter of the TTL, because refreshes would otherwise keep Pound busy.
  *
  * <p>A Pound counts as having traffic while the host holds the VIP and for 5 s after a client
- * event. If the VIP holder is unknown, it also counts for 5 s after the member led. Such a Pound
- * gets a pause as long as each write. With {@code http.adopt = never}, standby sync does not write
- * it.
+ * event. If the VIP holder is unknown, it also counts for 5 s after the member was leader. Such a
+ * Pound gets a pause as long as each write. With {@code http.adopt = never}, standby sync does not
+ * write to it.
  *
  * <p>A rejected session is reported by a salted hash, because its key may be a password. A listing
  * from {@code poundctl} supplements the verifying dump but cannot replace it, because only a dump
@@ -42,8 +43,8 @@
  *       busy leader writes forwarded sessions to its Pound only during one 10 s window every 10
  *       minutes. A leader is busy if its Pound reports 10 or more session events per second. Set
  *       {@code promotion.vip} to avoid this delay.
- *   <li>The daemon starts no routine dump when Pound is about to remove its expired sessions,
- *       because a dump at that moment can crash Pound 2.8a.15.
+ *   <li>Standby sync starts no dump when Pound is about to remove its expired sessions, because a
+ *       dump at that moment can crash Pound 2.8a.15.
  *   <li>The daemon writes nothing to a Pound that sends no session events, because the daemon could
  *       unknowingly overwrite newer sessions. {@code poundctl} cannot show which sessions are
  *       newer, because it lists no timestamps.

@@ -23,7 +23,8 @@ public final class Forwarding {
   }
 
   /**
-   * Returns whether the rules send packets of that family to other hosts while forwarding is off.
+   * Returns whether the rules send packets of the given IP version to other hosts while forwarding
+   * is disabled.
    */
   public boolean blocks(TableRules rules, Family family) throws IOException {
     return (family == Family.IPV6 ? rules.dnat6() : rules.dnat4())
@@ -42,7 +43,7 @@ public final class Forwarding {
     return !backends.isEmpty();
   }
 
-  /** Returns whether packets of that family are forwarded from at least one interface. */
+  /** Returns whether packets of the given IP version are forwarded from at least one interface. */
   public boolean isOn(Family family) throws IOException {
     Path conf = net.resolve(family == Family.IPV6 ? "ipv6/conf" : "ipv4/conf");
     if (isSet(conf.resolve("all/forwarding"))) {
@@ -60,12 +61,14 @@ public final class Forwarding {
       return false;
     } catch (NoSuchFileException e) {
       return !Files.isDirectory(
-          net); // A sandbox may hide all settings; otherwise the family is off.
+          net); // If a sandbox hides all network settings, assume that forwarding is enabled.
+                // Otherwise
+      // this IP version is disabled.
     }
   }
 
   private static boolean isSet(Path file) throws IOException {
-    // The kernel returns a number only to a read at offset 0, so one read must fetch it.
+    // Use a single read, because the kernel returns a numeric sysctl value only at offset 0.
     try (var in = Files.newInputStream(file)) {
       return in.read() != '0';
     } catch (NoSuchFileException e) {

@@ -22,21 +22,30 @@ import org.slf4j.LoggerFactory;
  * reload is often not atomic. A recovery is reported at once.
  */
 public final class ReadinessPoller implements AutoCloseable {
-  /** The usual pause between two checks. */
+  /** The default pause between two checks. */
   public static final Duration INTERVAL = Duration.ofMillis(400);
 
-  /** After a check has run for this long, the member can no longer tell whether it is ready. */
+  /** If a check runs for longer than this, the member is reported as not ready. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** A longer gap between two calls of {@link #get} means that the whole process was paused. */
+  /**
+   * A longer gap between two calls of {@link #get} means that the whole process was paused. The
+   * excess does not count towards the check's timeout.
+   */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-  /** Expensive checks run less often, so that they use at most a twentieth of one core. */
+  /**
+   * The pause after a check is at least this many times its CPU time, so checks use at most about
+   * 5% of one core.
+   */
   private static final int CPU_SHARE = 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadinessPoller.class);
 
-  /** Examines the host. Both methods are called only on the poller's thread, and may block. */
+  /**
+   * A readiness check of the host. Both methods are called only on the poller's thread, and may
+   * block.
+   */
   @FunctionalInterface
   public interface Check extends Closeable {
     /** Returns the current readiness. An exception makes the member not ready. */
@@ -53,7 +62,7 @@ public final class ReadinessPoller implements AutoCloseable {
   private final int pausePerCost;
   private final CountDownLatch closed = new CountDownLatch(1);
 
-  // All guarded by this.
+  // The following fields are guarded by this object's monitor.
   private @Nullable TableView table;
   private @Nullable Readiness reported;
   private boolean lastWasProblem;
@@ -116,7 +125,7 @@ public final class ReadinessPoller implements AutoCloseable {
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
         boolean first = finish(runCheck(begin()));
-        // The first check loads classes, so its cost says nothing about the next one.
+        // Ignore the cost of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
         pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
       }
@@ -150,7 +159,7 @@ public final class ReadinessPoller implements AutoCloseable {
     return Objects.requireNonNull(table);
   }
 
-  /** Returns whether this was the first result. */
+  /** Stores the result of a check, and returns whether it was the first result. */
   private synchronized boolean finish(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
@@ -162,7 +171,7 @@ public final class ReadinessPoller implements AutoCloseable {
     return first;
   }
 
-  /** Ends the thread after its current check, without waiting for it. */
+  /** Makes the polling thread exit after its current check. Does not wait for the thread. */
   @Override
   public void close() {
     closed.countDown();

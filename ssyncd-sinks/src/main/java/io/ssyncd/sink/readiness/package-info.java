@@ -1,4 +1,7 @@
-/** Runs the checks behind an endpoint's readiness. Not part of the public API. */
+/**
+ * Runs the background checks that decide whether this host is ready for a failover. Start with
+ * {@link ReadinessPoller}. Not part of the public API.
+ */
 @NullMarked
 package io.ssyncd.sink.readiness;
 

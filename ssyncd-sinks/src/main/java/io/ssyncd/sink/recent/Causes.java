@@ -11,8 +11,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether what a write could not do is still in the way: a follower may not write again for months,
- * while operators clear tables and load rules. Thread-safe.
+ * Checks whether the cause of an earlier xt_recent write warning still exists. A follower may not
+ * write again for months, while operators clear tables and load rules. Thread-safe.
  */
 final class Causes {
   private final KernelTables tables;
@@ -22,12 +22,12 @@ final class Causes {
     this.tables = tables;
   }
 
-  /** A write begins, of what {@code table} holds. */
+  /** Remembers the replicated state for later checks. Called at the start of each write. */
   void of(TableView table) {
     cluster = table;
   }
 
-  /** Whether the cause of a warning is gone. */
+  /** Returns whether the cause of the given warning for the given table no longer exists. */
   boolean isOver(String code, String table) {
     TableView held = cluster;
     if (held == null) {
@@ -41,7 +41,7 @@ final class Causes {
     };
   }
 
-  /** Whether nothing is left of what a report complains of. */
+  /** Returns whether all problems in a write report have since been resolved. */
   boolean isOver(ScopeReport report) {
     TableView held = cluster;
     if (held == null || report.complete()) {
@@ -59,7 +59,10 @@ final class Causes {
         && (full == 0 || count(held, table) <= tables.module().room());
   }
 
-  /** Whether the cluster has no entries whose place is in this kernel's tables. */
+  /**
+   * Returns whether this host needs no xt_recent table, because it stores all replicated entries
+   * elsewhere, such as in nftables maps.
+   */
   private boolean areElsewhere(TableView held) {
     return held.counts().keySet().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
@@ -74,7 +77,7 @@ final class Causes {
     try {
       return tables.names().contains(table);
     } catch (IOException e) {
-      return false; // Nor is any other.
+      return false; // If the directory cannot be listed, no table exists.
     }
   }
 

@@ -1,11 +1,21 @@
 package io.ssyncd.sink.recent;
 
-/** What a kernel's xt_recent understands. */
+/**
+ * The command format with which entries are written, which depends on the loaded xt_recent module.
+ */
 enum Command {
-  /** {@code +addr} alone: presence, seen now. */
+  /**
+   * The stock module's {@code +addr} command, which can only record that an address was seen now.
+   */
   STOCK,
-  /** The older restore command: one entry a write, IPv4 only, into a row that is not there. */
+  /**
+   * The restore command of the legacy patched module. It takes one IPv4 entry per write, and the
+   * row must not exist yet.
+   */
   LEGACY,
-  /** This project's restore command: many lines a write, each entry whole. */
+  /**
+   * The restore command of ssyncd's patched module. It takes many entries per write, and keeps
+   * their timestamps and TTL.
+   */
   RESTORE
 }

@@ -20,23 +20,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out what the kernel's module understands. This project's module says so in its version. The
- * older one with a restore command has no version, as the kernel's own has none, so it is tried
- * once, on one entry that is to be written anyway: a stock kernel refuses that command whole.
+ * Detects which write format the loaded xt_recent module supports. ssyncd's patched module is
+ * recognized by its version. The legacy patched module and the stock module both have no version,
+ * so the legacy restore command is tried once with an entry that must be written anyway. A stock
+ * module rejects that command without side effects.
  */
 final class CommandProbe {
   private static final Logger log = LoggerFactory.getLogger(CommandProbe.class);
 
   private final KernelTables tables;
 
-  /** What was found, by the module's source version: another build is tried anew. */
+  /**
+   * The detected format for each module build, keyed by version and source version. A different
+   * build is probed again.
+   */
   private final Map<String, Command> found = new HashMap<>();
 
   CommandProbe(KernelTables tables) {
     this.tables = tables;
   }
 
-  /** The command for a table, whose lock is held. Nothing is tried in a dry run. */
+  /**
+   * Returns the write format to use. The caller must hold the table's lock. A dry run never probes
+   * the kernel.
+   */
   Command command(
       KernelTable table,
       XtRecentModule module,
@@ -67,7 +74,7 @@ final class CommandProbe {
     return tried;
   }
 
-  /** An entry that the table does not hold, and has room for. */
+  /** Returns an IPv4 entry that the table lacks, or null if there is none or the table is full. */
   private static @Nullable PlannedEntry sample(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, int room) {
     if (rows.size() >= room) {

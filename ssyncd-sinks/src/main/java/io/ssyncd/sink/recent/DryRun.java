@@ -5,14 +5,14 @@ import io.ssyncd.source.recent.JiffiesMoment;
 import io.ssyncd.source.recent.RecentRow;
 import org.jspecify.annotations.Nullable;
 
-/** Says of some entries and rows of a table what a write would do with them. */
+/** Adds examples of what a write to an xt_recent table would do to the report of a dry run. */
 final class DryRun {
   private DryRun() {}
 
   /**
-   * Names what a plan would do.
+   * Reports the rows that the plan would write, remove and keep.
    *
-   * @param moment translates stamps; null where they cannot be
+   * @param moment converts jiffies to wall-clock time; null if the jiffies counter is unreadable
    */
   static void describe(WritePlan plan, @Nullable JiffiesMoment moment, ScopeReport.Tally tally) {
     for (PlannedEntry planned : plan.writes()) {

@@ -11,24 +11,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices tables that were written and are empty now: somebody reloaded the rules that name them,
- * and the kernel made them anew, or flushed them. On a follower that comes to the same: its tables
- * are to hold what the cluster does.
+ * Detects xt_recent tables that were written but are now empty, because they were flushed or
+ * re-created by a rule reload. In both cases a follower must write the replicated entries again.
  *
- * <p>A look reads one row of each table at most. It comes twice a second, or less often where there
- * are so many tables that this would take more than a hundredth of the time. Used by one thread.
+ * <p>A poll reads at most one row per table. It runs twice per second, or less often if it would
+ * otherwise take more than 1% of the time. Not thread-safe.
  */
 final class EmptiedTables {
   private static final long PAUSE_NANOS = 500_000_000;
 
-  /** Of so many parts of the time one is spent with looking. */
+  /** The pause after a poll is at least this many times the poll's duration. */
   private static final int SHARE = 100;
 
   private static final Logger log = LoggerFactory.getLogger(EmptiedTables.class);
 
   private final KernelTables tables;
 
-  /** Those that were told of, and were not seen with a row since. */
+  /** The tables that were already reported as empty and have had no rows since. */
   private final Set<String> told = new HashSet<>();
 
   private long dueNanos = System.nanoTime();
@@ -37,7 +36,10 @@ final class EmptiedTables {
     this.tables = tables;
   }
 
-  /** Those that are found empty, each once; none when it is too early for a look. */
+  /**
+   * Returns the tables that have newly become empty, or an empty set if the next poll is not due
+   * yet.
+   */
   Set<Scope> look() {
     long began = System.nanoTime();
     if (began - dueNanos < 0) {
@@ -49,11 +51,11 @@ final class EmptiedTables {
     return found;
   }
 
-  /** The same, whatever the time. */
+  /** Returns the tables that have newly become empty, ignoring the poll interval. */
   Set<Scope> find() {
     Set<Scope> found = new HashSet<>();
     for (KernelTable table : tables.known()) {
-      // One that is being written is known in a moment.
+      // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
         try {
           if (!isEmptied(table)) {
@@ -77,9 +79,10 @@ final class EmptiedTables {
     try {
       return table.knownRows() > 0 && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {
-      return false; // It is gone, and empty when it comes back.
+      return false; // A missing table is not reported now. It will be found empty when it is
+                    // re-created.
     } catch (IOException e) {
-      // The next write meets this as well, and reports it.
+      // The next write hits the same error and reports it.
       log.debug(
           "Cannot check whether the xt_recent table {} is empty: {}", table.name(), e.toString());
       return false;

@@ -4,26 +4,26 @@ import java.io.IOException;
 import java.util.List;
 import java.util.function.BiConsumer;
 
-/** Puts entries into one table, some at a time. */
+/** Writes entries into one xt_recent table in batches. */
 interface EntryWriter {
   /**
-   * Makes the next entries ready.
+   * Prepares the next batch.
    *
-   * @param entries all that are to be written
-   * @param from the first that is not written yet
-   * @param most how many at most
-   * @return how many go at once, at least one
+   * @param entries all entries to write
+   * @param from the index of the first unwritten entry
+   * @param most the maximum batch size
+   * @return the size of the prepared batch, at least one
    */
   int prepare(List<PlannedEntry> entries, int from, int most);
 
   /**
-   * Writes what was made ready.
+   * Writes the prepared batch.
    *
-   * @param failed takes each entry that the kernel refused, and what it said
-   * @throws IOException if nothing can be written any more
+   * @param failed receives each entry that the kernel rejected, with the error message
+   * @throws IOException if no further writes are possible
    */
   void flush(BiConsumer<PlannedEntry, String> failed) throws IOException;
 
-  /** Whether ages, hits and ttl of this entry are kept. */
+  /** Returns whether this writer preserves the entry's timestamps, hit count and TTL. */
   boolean keepsAges(PlannedEntry planned);
 }

@@ -27,21 +27,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes rows out of kernel tables, whoever wrote them, on an operator's word alone. A table that
- * goes away meanwhile took its rows with it and is passed over, which is logged; one that fails
- * keeps no other from its turn. Thread-safe.
+ * Deletes rows from xt_recent tables at an operator's request, whether ssyncd or a packet added
+ * them. A table that disappears in the meantime is logged and skipped. A failure in one table does
+ * not stop the others from being processed. Thread-safe.
  */
 final class Erasure {
   private static final Logger log = LoggerFactory.getLogger(Erasure.class);
 
   private final KernelTables tables;
 
-  /** From these tables. */
   Erasure(KernelTables tables) {
     this.tables = tables;
   }
 
-  /** What is done with a table that is open and whose lock is held; how many rows went. */
+  /** An operation on an open, locked table that returns the number of deleted rows. */
   @FunctionalInterface
   private interface Step {
     int take(KernelTable table, TableFiles.Commands commands) throws IOException;
@@ -50,11 +49,11 @@ final class Erasure {
   /**
    * Empties tables.
    *
-   * @param present those that are there
-   * @param scopes which of them; all if empty
-   * @param emptied told of each table, by name, while its lock is still held
-   * @return how many rows each table lost
-   * @throws IOException if one could not be emptied; says which, when all had their turn
+   * @param present the names of the existing tables
+   * @param scopes the tables to empty, or an empty set for all
+   * @param emptied receives each table's name while the table's lock is still held
+   * @return the number of deleted rows per table
+   * @throws IOException if a table could not be emptied; thrown after all tables were tried
    */
   SortedMap<Scope, Integer> clear(
       Collection<String> present, Set<Scope> scopes, Consumer<String> emptied)
@@ -82,12 +81,12 @@ final class Erasure {
   }
 
   /**
-   * Takes out the rows of some addresses.
+   * Deletes the rows with the given keys.
    *
-   * @param present the tables that are there
-   * @param keys of entries; those of other tables are passed over
-   * @return how many rows went
-   * @throws IOException if a table kept some; says which, when all had their turn
+   * @param present the names of the existing tables
+   * @param keys the entries' keys; keys of other tables are ignored
+   * @return the number of deleted rows
+   * @throws IOException if a deletion failed; thrown after all tables were tried
    */
   int forget(Collection<String> present, Collection<SessionKey> keys)
       throws IOException, InterruptedException {
@@ -126,7 +125,10 @@ final class Erasure {
     return gone;
   }
 
-  /** How many rows went; empty if the table is gone, or failed. */
+  /**
+   * Runs an operation under the table's lock. Returns the number of deleted rows, or empty if the
+   * table is gone or the operation failed.
+   */
   private OptionalInt each(String name, ScopeFailures failures, Step step)
       throws IOException, InterruptedException {
     KernelTable table = tables.table(name);
@@ -146,8 +148,8 @@ final class Erasure {
   }
 
   /**
-   * A table that goes away while it is open answers EIO from then on. Looked up once more it is not
-   * there, or another one of its name is.
+   * Runs an operation and retries it once. If a table is destroyed while its file is open, the file
+   * returns EIO. Reopening it either finds no table or finds the re-created one.
    */
   private int onceOrAgain(KernelTable table, Step step) throws IOException {
     try {

@@ -10,8 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds what an xt_recent farm may need beside its tables: IP forwarding and NAT rules. A farm that
- * routes by mark has no NAT rules, so only the other members show what is needed. For one thread.
+ * Inspects the routing that an xt_recent farm may need besides its tables: IP forwarding and NAT
+ * rules. A farm that routes by firewall mark has no NAT rules, so only a comparison with the other
+ * members shows what is required. Not thread-safe.
  */
 final class FarmRouting implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FarmRouting.class);
@@ -24,7 +25,10 @@ final class FarmRouting implements AutoCloseable {
     this.forwarding = forwarding;
   }
 
-  /** Returns the result for {@link io.ssyncd.node.Endpoint#optionalParts}. */
+  /**
+   * Returns whether each routing feature is present on this host, for {@link
+   * io.ssyncd.node.Endpoint#optionalParts}.
+   */
   Map<String, Boolean> optionalParts() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();
     parts.put("IPv4 forwarding (net.ipv4.ip_forward)", forwarding.isOn(Forwarding.Family.IPV4));
@@ -34,7 +38,8 @@ final class FarmRouting implements AutoCloseable {
       parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
       unreadable = false;
     } catch (IOException e) {
-      // Release 1.0.0 needed no access to the rules, so such a host stays ready.
+      // A host with unreadable iptables rules stays ready, because release 1.0.0 did not need
+      // access to them.
       if (!unreadable) {
         log.warn(
             "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",

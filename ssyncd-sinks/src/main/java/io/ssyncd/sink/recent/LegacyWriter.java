@@ -8,13 +8,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Writes with the older restore command, {@code *addr;ttl;stamp;stamp;}, whose faults are lived
- * with: it takes one entry a write, knows no IPv6 (those are written as on a stock kernel), adds to
- * a row that is there (so it is taken out first), and keeps the stamps on the kernel's stack (so
- * they are no more than a ring holds by default).
+ * Writes entries with the legacy module's restore command, {@code *addr;ttl;stamp;stamp;}, and
+ * works around its limits. The command takes one entry per write. It does not support IPv6, so
+ * those entries are written as on a stock kernel. It appends to an existing row, so that row is
+ * deleted first. It keeps timestamps on the kernel stack, so at most 20 are sent.
  */
 final class LegacyWriter extends StockWriter {
-  /** The default of {@code ip_pkt_list_tot} in the kernels that this command was made for. */
+  /**
+   * The default of {@code ip_pkt_list_tot} in the kernels for which the legacy restore command was
+   * written.
+   */
   static final int MAX_STAMPS = 20;
 
   private static final int MAX_COMMAND = RecentAddress.MAX_TEXT_BYTES + 8 + MAX_STAMPS * 21;
@@ -46,7 +49,7 @@ final class LegacyWriter extends StockWriter {
     return !planned.address().v6();
   }
 
-  /** Writes one IPv4 entry that the table does not hold. */
+  /** Writes one IPv4 entry, which must not exist in the table yet. */
   void restore(PlannedEntry planned) throws IOException {
     buffer.clear();
     int first = Math.max(0, planned.entry().stamps() - MAX_STAMPS);

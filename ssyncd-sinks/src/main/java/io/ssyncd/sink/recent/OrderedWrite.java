@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One order, as each of its tables is written: what they share is looked up once. For the thread of
- * the write.
+ * Executes one write request for xt_recent, table by table. Data that all tables share is looked up
+ * once. Only the writing thread uses this class.
  */
 final class OrderedWrite {
   private static final Logger log = LoggerFactory.getLogger(OrderedWrite.class);
@@ -42,10 +42,10 @@ final class OrderedWrite {
   private final XtRecentModule module;
 
   /**
-   * A write that begins.
+   * Prepares a write.
    *
-   * @param removals are told of what has to go again
-   * @param warnings are told of what is wrong with the tables
+   * @param removals schedules the later removal of written rows
+   * @param warnings receives the problems found in the tables
    */
   OrderedWrite(
       KernelTables tables,
@@ -62,7 +62,10 @@ final class OrderedWrite {
     this.module = tables.module();
   }
 
-  /** The report on a table that is not there: nothing of it can be written. */
+  /**
+   * Returns the report for a table that does not exist or is not selected. Its entries are refused,
+   * unless this host stores them in an nftables map.
+   */
   ScopeReport missing(String name) {
     Scope scope = Scope.table(name);
     int count = order.table().records(scope).size();
@@ -88,7 +91,7 @@ final class OrderedWrite {
         .report();
   }
 
-  /** Writes a table that is there, and reads it back. */
+  /** Writes an existing table and verifies the result. */
   ScopeReport write(String name) throws IOException, InterruptedException, FencedException {
     KernelTable table = tables.table(name);
     table.lock().lockInterruptibly();
@@ -102,8 +105,8 @@ final class OrderedWrite {
   }
 
   /**
-   * A table that goes away while it is open answers EIO from then on, also when one of its name is
-   * made anew: then that is the one to write.
+   * Writes a table and retries once. If a table is destroyed while its file is open, the file
+   * returns EIO. The retry then writes the re-created table.
    */
   private ScopeReport writeOrAgain(KernelTable table)
       throws IOException, InterruptedException, FencedException {
@@ -122,7 +125,8 @@ final class OrderedWrite {
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
     boolean truth = isTruth(table);
-    // Read under the lock: what the source has said goes out of the cluster, not back into it.
+    // Read the replicated entries under the table's lock, so that an entry whose deletion was just
+    // replicated is not written back.
     List<RecentEntry> entries = entries(order.table().records(Scope.table(table.name())));
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
     if (!truth && !order.dryRun()) {
@@ -171,8 +175,8 @@ final class OrderedWrite {
   }
 
   /**
-   * Whether the table is the truth already; looks at which one there is. Of one that was made anew
-   * nothing is known.
+   * Returns whether deletions from this kernel table are replicated, as on the leader. If the table
+   * was re-created, its cached rows are discarded first.
    */
   private boolean isTruth(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
@@ -181,7 +185,10 @@ final class OrderedWrite {
     return table.isTruth();
   }
 
-  /** From its first write in a term on the table is the truth, until that is over. */
+  /**
+   * Makes the kernel table authoritative from the leader's first write until the end of its term.
+   * Standby sync writes do not count.
+   */
   private void written(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());

@@ -6,10 +6,10 @@ import io.ssyncd.source.recent.RecentRow;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An entry that is to be written.
+ * An xt_recent entry that is to be written to the kernel.
  *
- * @param entry what the cluster holds
- * @param address its address
- * @param before the older row that the kernel holds of it; null if it holds none
+ * @param entry the replicated entry
+ * @param address the client's address
+ * @param before the kernel's current row for that address, or null if there is none
  */
 record PlannedEntry(RecentEntry entry, RecentAddress address, @Nullable RecentRow before) {}

@@ -8,24 +8,28 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds a row against the entry that was written there. Packets go on all the while, so newer
- * stamps at its end are no mismatch.
+ * Checks a kernel row against the xt_recent entry that was written to it. Packets keep arriving, so
+ * additional newer timestamps are not a mismatch.
  */
 final class ReadBack {
-  /** Translating a time and reading it back may differ by as much. */
+  /** The rounding error, in jiffies, of converting a timestamp and reading it back. */
   static final long TICKS = 1;
 
   private ReadBack() {}
 
   /**
-   * What the write left in a row.
+   * The part of a row that results from a write.
    *
-   * @param row the row without what packets added since; null if the row does not show the write
-   * @param stamps how many of the entry's stamps it holds
+   * @param row the row without the hits that packets added since, or null if the row does not
+   *     reflect the write
+   * @param stamps the number of written timestamps that the row contains
    */
   record Left(@Nullable RecentRow row, int stamps) {}
 
-  /** Where ages are kept: the row's stamps are the entry's last ones. */
+  /**
+   * Verifies a write that preserves timestamps. The row's timestamps must match the entry's most
+   * recent ones.
+   */
   static Left restored(RecentEntry entry, RecentRow row, JiffiesMoment moment) {
     long last = moment.toJiffies(entry.lastSeenMs());
     int own = row.stamps();
@@ -41,16 +45,17 @@ final class ReadBack {
         return new Left(null, 0);
       }
     }
-    // A ring that packets have filled since shows nothing of the write, and needs not.
+    // If packets have since replaced all written timestamps, the row still counts as verified.
     return new Left(own == 0 ? row : head(row, own), own);
   }
 
   /**
-   * Where they are not: new stamps behind those that the row had.
+   * Verifies a write that cannot preserve timestamps. The row must have timestamps newer than those
+   * it had before.
    *
-   * @param before the row before the write; null if it was not there
-   * @param row the row after it
-   * @param hits how many stamps were added
+   * @param before the row before the write, or null if it did not exist
+   * @param row the row after the write
+   * @param hits the number of timestamps that the write added
    */
   static Left added(@Nullable RecentRow before, RecentRow row, int hits, JiffiesWidth width) {
     int old = 0;
@@ -66,7 +71,10 @@ final class ReadBack {
     return new Left(head(row, own), own);
   }
 
-  /** The kernel brings a stamp that is ahead of its lagging counter back to that. */
+  /**
+   * Returns whether a jiffies timestamp matches the written time. It may be slightly earlier,
+   * because the kernel clamps timestamps to its jiffies counter, which can lag.
+   */
   private static boolean fits(long stamp, long wallMs, JiffiesMoment moment) {
     long expected = moment.toJiffies(wallMs);
     JiffiesWidth width = moment.width();

@@ -23,7 +23,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.function.Predicate;
 
-/** This host's kernel tables: source and sink, and what both know of them. */
+/**
+ * Combines the reading and writing of this host's xt_recent tables with their shared row cache and
+ * readiness check.
+ */
 public final class RecentEndpoint implements Endpoint {
   private final RecentSource source;
   private final RecentSink sink;
@@ -32,12 +35,12 @@ public final class RecentEndpoint implements Endpoint {
   private final RecentReadiness check;
   private final ReadinessPoller readiness;
 
-  /** The tables of the running kernel. */
+  /** Creates an endpoint for the xt_recent tables of the running kernel. */
   public RecentEndpoint(RecentConfig config) {
     this(new KernelTables(config));
   }
 
-  /** These tables. */
+  /** Creates an endpoint for the given tables. */
   public RecentEndpoint(KernelTables tables) {
     this.tables = tables;
     this.source = new RecentSource(tables);
@@ -94,7 +97,7 @@ public final class RecentEndpoint implements Endpoint {
     return source.figures();
   }
 
-  /** Stops the source, and takes out no more entries; the kernel notices nothing. */
+  /** Stops polling and stops removing expired entries. The kernel's tables are left unchanged. */
   @Override
   public void close() {
     readiness.close();

@@ -15,11 +15,11 @@ import io.ssyncd.source.recent.RecentConfig;
 import java.util.List;
 import java.util.Map;
 
-/** Opens the one feed of kernel tables. */
+/** The factory for the single endpoint that handles all configured xt_recent tables. */
 public final class RecentEndpoints implements EndpointFactory {
   private final RecentConfig config;
 
-  /** For tables as configured. */
+  /** Creates a factory for the given settings. */
   public RecentEndpoints(RecentConfig config) {
     this.config = config;
   }
@@ -37,7 +37,7 @@ public final class RecentEndpoints implements EndpointFactory {
     return new RecentEndpoint(config);
   }
 
-  /** Which tables, and how they are read. */
+  /** Returns the settings that select the tables and control their polling. */
   public RecentConfig config() {
     return config;
   }

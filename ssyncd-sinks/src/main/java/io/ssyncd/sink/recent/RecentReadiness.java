@@ -24,15 +24,15 @@ import java.util.regex.Pattern;
 
 /**
  * Checks that this host has the xt_recent tables of the replicated farms, and that they are large
- * enough. A table exists exactly as long as an iptables rule names it.
+ * enough. A table exists only while an iptables rule uses it.
  *
- * <p>A table is expected if {@code recent.tables} names it in full, or selects it while the cluster
- * has entries for it. If all tables disappear, the last ones seen are expected as well.
+ * <p>A table is expected if {@code recent.tables} names it literally, or matches it by glob while
+ * the cluster has entries for it. If all tables disappear, the last ones seen are expected as well.
  */
 final class RecentReadiness implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
-  /** The shortest time that the leader is given to replicate an eviction from its own table. */
+  /** The minimum time that the leader is given to replicate an eviction from its own table. */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
@@ -56,12 +56,18 @@ final class RecentReadiness implements ReadinessPoller.Check {
     this.nanoClock = nanoClock;
   }
 
-  /** Stops expecting tables that have disappeared, after an operator's clear. From any thread. */
+  /**
+   * Stops expecting tables that have disappeared. Called from any thread after an operator has
+   * cleared the replicated entries.
+   */
   void forgetRemovedTables() {
     cleared.set(true);
   }
 
-  /** Returns nothing unless this host has the tables of a farm. Any thread may call it. */
+  /**
+   * Returns whether IP forwarding and NAT rules are present, for comparison with the other members.
+   * Empty unless this host has the xt_recent tables of a farm. May be called from any thread.
+   */
   Map<String, Boolean> optionalParts() {
     return optionalParts;
   }
@@ -111,21 +117,24 @@ final class RecentReadiness implements ReadinessPoller.Check {
 
   private Readiness missing(String name, boolean allMissing) {
     if (tables.isElsewhere(name)) {
-      return Readiness.READY; // Its clients go into an nftables map, which has its own check.
+      return Readiness
+          .READY; // This table's entries are written to an nftables map, which has its own
+                  // readiness check.
     }
     if (!tables.selects(name)) {
       return Readiness.notReady("recent.tables does not include the replicated table " + name)
           .asDeliberate();
     }
     String reason = "the table " + name + " is missing, because no iptables rule uses it";
-    // Each backend has its own table, so the rules that remain may still serve the clients.
+    // Each backend has its own table, so the remaining rules may still serve clients unless all
+    // tables are missing.
     return allMissing ? Readiness.unavailable(reason) : Readiness.notReady(reason);
   }
 
   /**
-   * Returns whether the leader keeps entries that do not fit here. If its table is equally small
-   * and full, the cluster also has too many entries, but only until the leader reads its table
-   * again. That takes longer for a large table: a millisecond per entry is allowed.
+   * Returns whether the leader keeps more entries than this host's table can hold. If the leader's
+   * table is equally small and full, the replicated state also has excess entries, but only until
+   * the leader scans its table again. One millisecond per entry is allowed for that scan.
    */
   private boolean isTooSmall(String name, int room, TableView table) {
     Scope scope = Scope.table(name);

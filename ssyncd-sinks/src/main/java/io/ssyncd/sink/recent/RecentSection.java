@@ -10,11 +10,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads {@code recent}: the kernel's xt_recent tables. */
+/**
+ * Parses the {@code recent} section of the configuration, which selects the xt_recent tables to
+ * replicate.
+ */
 public final class RecentSection {
   private RecentSection() {}
 
-  /** What opens the tables. */
+  /** Parses the section and returns the endpoint factory for the configured tables. */
   public static RecentEndpoints read(KindSettings recent) {
     RecentConfig fallback = RecentConfig.defaults();
     RecentConfig tables =

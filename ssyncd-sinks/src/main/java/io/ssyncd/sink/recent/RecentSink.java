@@ -29,16 +29,16 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Writes entries into this host's xt_recent tables: what is missing there or older, oldest first,
- * and reads it back. A table is never emptied by a write; rows that the cluster does not know are
- * counted as extra and stay, unless the table is full and they are the oldest, or an earlier write
- * of this node made them and no packet came since: these went with their entries.
+ * Writes missing and outdated entries into this host's xt_recent tables, oldest first, and verifies
+ * them. A write never flushes a table. Rows that are not in the replicated state are kept and
+ * counted as extra, with two exceptions: the oldest rows of a full table, and rows that this member
+ * wrote and no packet has touched since.
  *
- * <p>With the restore command the kernel keeps everything. A stock kernel takes presence alone, and
- * every report says so: an entry counts as seen when it was written, once, unless the table's
- * policy wants its hits replayed; where the policy says how long entries count, older ones are
- * refused as expired, and the others are taken out again when their time is over, see {@link
- * Removals}; and of sibling tables only the one that saw a client last gets it.
+ * <p>With the restore command, the kernel keeps all of an entry's data. A stock kernel can only
+ * record that an address was seen now, and every report notes that. An entry is then written as one
+ * hit, unless the table's policy replays its hits. If the policy sets a lifetime, expired entries
+ * are refused, and the others are removed when they expire; see {@link Removals}. If a client is in
+ * several tables of one farm, only the most recent entry is written.
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
@@ -50,12 +50,14 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final Erasure erasure;
   private final Runnable onClear;
 
-  /** A sink into these tables. */
+  /** Creates a sink that writes to the given tables. */
   public RecentSink(KernelTables tables) {
     this(tables, () -> {});
   }
 
-  /** Creates a sink that runs {@code onClear} after each clear or restore of the cluster. */
+  /**
+   * Creates a sink that runs {@code onClear} each time the replicated state is cleared or restored.
+   */
   RecentSink(KernelTables tables, Runnable onClear) {
     this.onClear = onClear;
     this.tables = tables;
@@ -141,14 +143,13 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /**
-   * Empties tables, on an operator's word alone: what {@code clear recent} does beside clearing the
-   * cluster. Tables that are not there, or not any more, or not kept in the cluster, are passed
-   * over.
+   * Empties kernel tables. This is the local part of the {@code clear recent} command. Tables that
+   * do not exist or are not selected for replication are skipped.
    *
-   * @param scopes the tables; all that the cluster keeps if empty
-   * @param emptied told of each table, by name, while its lock is still held
-   * @return how many rows each table lost
-   * @throws IOException if one could not be emptied; says which, when all had their turn
+   * @param scopes the tables to empty, or an empty set for all selected tables
+   * @param emptied receives each table's name while the table's lock is still held
+   * @return the number of deleted rows per table
+   * @throws IOException if a table could not be emptied; thrown after all tables were tried
    */
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes, Consumer<String> emptied)
       throws IOException, InterruptedException {
@@ -156,27 +157,28 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /**
-   * Takes rows out, whoever wrote them: what {@code purge} does beside deleting in the cluster.
+   * Deletes rows from the kernel tables, whether ssyncd or a packet added them. This is the local
+   * part of the {@code purge} command.
    *
-   * @param keys of entries; those of tables that are not there are passed over
-   * @return how many rows went
-   * @throws IOException if a table kept some; says which, when all had their turn
+   * @param keys the entries' keys; keys of missing tables are ignored
+   * @return the number of deleted rows
+   * @throws IOException if a deletion failed; thrown after all tables were tried
    */
   public int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
     return erasure.forget(present(), keys);
   }
 
-  /** How many rows wait for their removal. */
+  /** Returns the number of written rows that are waiting to be removed on expiry. */
   NodeStatus.QueueStatus removalsWaiting() {
     return removals.status();
   }
 
-  /** For tests: takes out what is due, now. */
+  /** Returns the scheduler that removes expired rows, so that tests can trigger it. */
   Removals removals() {
     return removals;
   }
 
-  /** Takes no rows out any more. */
+  /** Stops the background removal of expired rows. */
   @Override
   public void close() {
     removals.close();
@@ -197,15 +199,18 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     }
   }
 
-  /** All tables of the order, and those of the kernel that the cluster holds nothing of. */
+  /**
+   * Returns the requested tables, and for standby sync also the other tables of their farms. If the
+   * request names no table, returns all existing and all replicated tables.
+   */
   private SortedSet<String> names(WriteOrder order, SortedSet<String> present) {
     SortedSet<String> names = new TreeSet<>();
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
     if (order.routine() || order.serving()) {
-      // A client that is new in one table may have a row in a sibling, which would win by rule
-      // order.
+      // Include the farm's other tables. A client that moved may still have a row in its old
+      // backend's table, which could match first.
       Set<String> farms =
           names.stream().flatMap(name -> Siblings.farm(name).stream()).collect(Collectors.toSet());
       present.stream()

@@ -28,29 +28,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes out of the kernel again, when their own time is over, the entries that a stock kernel was
- * given as seen now: its rules would count them for as long again. Where a policy says how long an
- * entry counts, its row goes at the entry's last seen plus that time, never before and half a
- * second later at most, but where a table is so long that reading it would take more than a tenth
- * of the time; unless packets have refreshed the row, or the cluster has heard of the client since.
+ * Removes rows from a stock kernel when their entries expire. A stock kernel records the time of
+ * the write, so its rules would otherwise match a row for a full extra lifetime. If a policy sets a
+ * lifetime, a row is removed within half a second after its original expiry, and never before. The
+ * delay is longer if reading the tables would otherwise take more than 10% of the time. A row stays
+ * if a packet refreshed it or the replicated entry is newer.
  *
- * <p>There is no list that could be lost or filled twice: what waits is read off the rows that this
- * node knows to be its own writing, {@link KernelTable#stampedUntil}. So a second write moves no
- * time, a table that vanished takes its rows with it, and who leads does not matter. The rows of an
- * earlier life of this node join when the next write finds them, see {@link WritePlan#adopted}; a
- * promotion always writes.
+ * <p>There is no separate queue. Pending removals are derived from the rows that this member wrote;
+ * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal, a
+ * destroyed table cancels its removals, and leadership does not matter. Rows from before a daemon
+ * restart are tracked once the next write finds them; see {@link WritePlan#adopted}. A promotion
+ * always writes.
  *
- * <p>A packet between the look at a row and its removal, a moment, is lost to the table: its client
- * counts as one whose time was over. Thread-safe.
+ * <p>A packet that arrives between the check of a row and its removal is lost to the table, so its
+ * client is treated as expired. Thread-safe.
  */
 final class Removals implements AutoCloseable {
-  /** How many rows may wait; what is written beyond stays for as long as the kernel wants. */
+  /**
+   * The maximum number of rows that await removal. Further rows stay until the kernel drops them.
+   */
   static final long MOST = 1_000_000;
 
   private static final long PAUSE_MS = 500;
   private static final long LONGEST_PAUSE_MS = 60_000;
 
-  /** Of so many parts of the time one is spent with reading. */
+  /**
+   * The pause after a sweep is this many times the sweep's duration, within the minimum and maximum
+   * pause.
+   */
   private static final int SHARE = 10;
 
   private static final Logger log = LoggerFactory.getLogger(Removals.class);
@@ -63,12 +68,14 @@ final class Removals implements AutoCloseable {
   private @Nullable ScheduledExecutorService thread;
   private boolean closed;
 
-  /** Of these tables. */
   Removals(KernelTables tables) {
     this.tables = tables;
   }
 
-  /** A write begins, of what {@code table} holds; from now on rows are looked after. */
+  /**
+   * Remembers the replicated state, and starts the periodic sweep if any policy sets a lifetime.
+   * Called at the start of each write.
+   */
   synchronized void begin(TableView table) {
     cluster = table;
     boolean wanted =
@@ -81,7 +88,10 @@ final class Removals implements AutoCloseable {
     }
   }
 
-  /** A write put an entry into a kernel that keeps no ages. The table's lock is held. */
+  /**
+   * Schedules the removal of a row that was written without its original timestamps. The caller
+   * must hold the table's lock.
+   */
   void stamped(KernelTable table, RecentRow row, RecentEntry entry) {
     boolean limited = persistence(table).isPresent();
     if (limited && waiting.get() >= MOST) {
@@ -93,19 +103,22 @@ final class Removals implements AutoCloseable {
     waiting.addAndGet(limited ? 1 : 0);
   }
 
-  /** How many rows of a table wait for their removal. The table's lock is held. */
+  /**
+   * Returns the number of the table's rows that await removal. The caller must hold the table's
+   * lock.
+   */
   int waiting(KernelTable table) {
     return persistence(table).isEmpty()
         ? 0
         : table.stampedUntil(Long.MAX_VALUE, tables.clock().width()).size();
   }
 
-  /** How full it is. */
+  /** Returns the number of pending removals, their limit and the overflow count. */
   NodeStatus.QueueStatus status() {
     return new NodeStatus.QueueStatus("removals recent", waiting.get(), MOST, beyond.get());
   }
 
-  /** What is wrong now; null if nothing is. */
+  /** Returns the warning about a failed removal in the last sweep, or null. */
   @Nullable Warning warning() {
     return warning;
   }
@@ -125,7 +138,9 @@ final class Removals implements AutoCloseable {
     try {
       sweep();
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // The end; nothing more is scheduled then.
+      Thread.currentThread()
+          .interrupt(); // The interrupt means that the scheduler was closed, so no further sweep is
+                        // scheduled.
     } catch (RuntimeException e) {
       log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
     }
@@ -133,7 +148,7 @@ final class Removals implements AutoCloseable {
     again(Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, SHARE * tookMs)));
   }
 
-  /** Takes out what is due. */
+  /** Removes all rows whose entries have expired. */
   void sweep() throws InterruptedException {
     TableView held = cluster;
     if (held == null) {
@@ -202,14 +217,14 @@ final class Removals implements AutoCloseable {
         }
       }
     } catch (NoSuchFileException e) {
-      due.forEach(table::settled); // They went with their table.
+      due.forEach(table::settled); // The table was destroyed, so its rows need no removal.
     }
     if (removed > 0) {
       log.info("Removed {} expired entries from the xt_recent table {}.", removed, table.name());
     }
   }
 
-  /** Takes out nothing more: the kernel forgets what is left one persistence after its write. */
+  /** Stops removing rows. The remaining rows stop matching one lifetime after they were written. */
   @Override
   public synchronized void close() {
     closed = true;

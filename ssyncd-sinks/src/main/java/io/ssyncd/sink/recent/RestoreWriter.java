@@ -12,15 +12,19 @@ import java.util.List;
 import java.util.function.BiConsumer;
 
 /**
- * Writes with the restore command of this project's module: lines of {@code *addr;ttl;stamps},
- * oldest stamp first, as many as fit a write. The kernel answers how many bytes of whole lines it
- * has applied, and refuses a write whose first line it cannot apply.
+ * Writes entries with the restore command of ssyncd's patched xt_recent module. Each line has the
+ * form {@code *addr;ttl;stamps}, oldest timestamp first, and one write carries many lines. The
+ * kernel returns the byte count of the complete lines that it applied, and fails the write if it
+ * cannot apply the first line.
  */
 final class RestoreWriter implements EntryWriter {
-  /** What the module takes at once. */
+  /** The maximum number of bytes that the kernel module accepts per write. */
   static final int MAX_WRITE = 1 << 20;
 
-  /** An address, a ttl and punctuation, and 20 digits and a separator for each stamp. */
+  /**
+   * The maximum line length: the address, the TTL and punctuation, plus 20 digits and a separator
+   * per timestamp.
+   */
   static final int MAX_LINE = RecentAddress.MAX_TEXT_BYTES + 8 + RecentEntry.MAX_STAMPS * 21;
 
   private final TableFiles.Commands commands;
@@ -51,7 +55,9 @@ final class RestoreWriter implements EntryWriter {
     return chunk.size();
   }
 
-  /** Appends {@code *addr;ttl;stamp;stamp...} from the stamp at {@code first} on. */
+  /**
+   * Appends {@code *addr;ttl;stamp;stamp...}, starting with the timestamp at index {@code first}.
+   */
   static void line(PlannedEntry planned, int first, JiffiesMoment moment, ByteBuffer to) {
     RecentEntry entry = planned.entry();
     to.put((byte) '*');

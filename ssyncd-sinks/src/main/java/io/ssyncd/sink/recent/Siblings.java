@@ -14,9 +14,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The tables of one farm's backends, {@code _FARM_0xMARK_sessions}: each sends the clients that it
- * holds to its own backend. A client that moved is in several of them, and only the ages say which
- * counts; where ages cannot be written, the one that saw it last is the one to write.
+ * Finds each client's most recent entry among a farm's xt_recent tables. A farm has one table per
+ * backend, named {@code _FARM_0xMARK_sessions}. A client that changed backend is in several tables,
+ * and only the timestamps show which entry is current. If the kernel cannot restore timestamps,
+ * only the most recent entry may be written.
  */
 final class Siblings {
   private static final String MARK = "_0x";
@@ -25,7 +26,7 @@ final class Siblings {
 
   private record Client(String farm, Bytes address) {}
 
-  /** Of all tables that the cluster holds. */
+  /** Builds the index from all replicated xt_recent tables. */
   static Siblings of(TableView table) {
     Map<String, List<Scope>> farms = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
@@ -51,7 +52,9 @@ final class Siblings {
     }
   }
 
-  /** Whether a sibling table saw the client of this entry later. */
+  /**
+   * Returns whether another table of the same farm has a more recent entry for this entry's client.
+   */
   boolean sawLater(RecentEntry entry) {
     if (latest.isEmpty()) {
       return false;
@@ -65,7 +68,10 @@ final class Siblings {
         && last.lastSeenMs() >= entry.lastSeenMs();
   }
 
-  /** Returns when the cluster last saw a client in another table of the same farm. */
+  /**
+   * Returns when the client was last seen, if its most recent replicated entry is in another table
+   * of the same farm.
+   */
   OptionalLong seenElsewhereMs(String table, Bytes address) {
     RecentEntry last = farm(table).map(farm -> latest.get(new Client(farm, address))).orElse(null);
     return last == null || last.key().table().equals(table)
@@ -73,7 +79,10 @@ final class Siblings {
         : OptionalLong.of(last.lastSeenMs());
   }
 
-  /** What the names of sibling tables share: all but the mark. */
+  /**
+   * Returns the table's name without the mark's digits, which is the same for all tables of a farm.
+   * Empty if the name does not have the form {@code _FARM_0xMARK...}.
+   */
   static Optional<String> farm(String table) {
     int mark = table.startsWith("_") ? table.lastIndexOf(MARK) : -1;
     if (mark < 1) {

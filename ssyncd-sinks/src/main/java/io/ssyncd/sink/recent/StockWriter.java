@@ -10,11 +10,15 @@ import java.util.List;
 import java.util.function.BiConsumer;
 
 /**
- * Writes with what every xt_recent understands: {@code +addr} makes an entry seen now, or adds a
- * stamp of now to it. One command a write, for the kernel reads no further.
+ * Writes entries with the {@code +addr} command, which every xt_recent module supports. The command
+ * creates an entry or adds a hit, with the current time. Each write carries one command, because
+ * the kernel ignores any further ones.
  */
 class StockWriter implements EntryWriter {
-  /** Entries between two looks at the fence: about a millisecond. */
+  /**
+   * The number of entries per batch. A batch takes about a millisecond, and the leadership fence is
+   * checked before each.
+   */
   static final int CHUNK = 512;
 
   private final TableFiles.Commands commands;
@@ -51,19 +55,18 @@ class StockWriter implements EntryWriter {
     return false;
   }
 
-  /** Writes one entry. */
   void add(PlannedEntry planned) throws IOException {
     for (int i = hits(planned, hits); i > 0; i--) {
       command('+', planned.address());
     }
   }
 
-  /** Takes an entry out of the table. */
+  /** Deletes the address from the kernel table. */
   void remove(RecentAddress address) throws IOException {
     command('-', address);
   }
 
-  /** How many writes an entry takes. */
+  /** Returns how many {@code +addr} commands to send for an entry under the given policy. */
   static int hits(PlannedEntry planned, TablePolicy.Hits hits) {
     if (hits == TablePolicy.Hits.PRESENCE) {
       return 1;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 
-/** Says in a table's report what the kernel cannot keep. */
+/** Adds notes to an xt_recent table's write report that explain what the kernel cannot store. */
 final class TableNotes {
   private final XtRecentModule module;
   private final String table;
@@ -28,7 +28,10 @@ final class TableNotes {
             + why.getMessage());
   }
 
-  /** Compares the entries with the module's limits; the text if they do not fit. */
+  /**
+   * Adds notes for entries that exceed the module's limits. Returns a warning text if the table is
+   * too small for the entries.
+   */
   Optional<String> limits(List<RecentEntry> entries) {
     OptionalInt stamps = module.stampsPerEntry();
     int room = module.room();
@@ -59,7 +62,7 @@ final class TableNotes {
     return Optional.of(text);
   }
 
-  /** How many rows wait for the end of their entries' own time. */
+  /** Adds a note with the number of rows that ssyncd will remove at their original expiry time. */
   void waiting(long rows, TablePolicy policy) {
     if (rows > 0 && policy.persistence().isPresent()) {
       tally.note(
@@ -71,7 +74,10 @@ final class TableNotes {
     }
   }
 
-  /** What a stock kernel does not keep, and by which rules entries were chosen for it. */
+  /**
+   * Adds notes on what the kernel module cannot restore, and on why the plan skips or removes
+   * entries.
+   */
   void keeps(WritePlan plan, WritePlan.Circumstances in) {
     if (plan.forgotten() > 0) {
       tally.note(

@@ -20,7 +20,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Carries a plan out on one table, and reads it back. The table's lock is held. */
+/**
+ * Executes a write plan on one xt_recent table, and verifies the result. The caller must hold the
+ * table's lock.
+ */
 final class TableWrite {
   private final KernelTables tables;
   private final KernelTable table;
@@ -28,7 +31,10 @@ final class TableWrite {
   private final WritePlan.Circumstances in;
   private final Removals removals;
 
-  /** What the kernel refused. By identity: a hash of an entry takes all its stamps. */
+  /**
+   * The entries that the kernel rejected, with the error. An identity map avoids hashing all
+   * timestamps of each entry.
+   */
   private final Map<PlannedEntry, String> failed = new IdentityHashMap<>();
 
   private int shortened;
@@ -48,9 +54,10 @@ final class TableWrite {
   }
 
   /**
-   * Writes and reads back.
+   * Writes the planned entries and verifies them.
    *
-   * @param tally counts what was applied, mismatched, and refused because the table went away
+   * @param tally counts the entries that were applied, mismatched, or refused because the table
+   *     disappeared
    */
   void run(WriteOrder.Fence fence, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
@@ -77,7 +84,10 @@ final class TableWrite {
     }
   }
 
-  /** The write ends early; what has gone in is this node's writing all the same. */
+  /**
+   * Caches the rows that an aborted write had already written, so that they are still recognized as
+   * this member's own.
+   */
   private void remember(Exception end) {
     boolean unused = Thread.interrupted();
     try {
@@ -183,7 +193,10 @@ final class TableWrite {
             tables.clock().width());
   }
 
-  /** Takes rows out, oldest first, each just before the one entry that takes its place. */
+  /**
+   * Evicts rows from a full table, oldest first. Each row is evicted just before the entry that
+   * replaces it is written.
+   */
   private final class Room {
     private final StockWriter stock;
     private long free;
@@ -195,7 +208,10 @@ final class TableWrite {
       this.free = fresh - plan.victims().size();
     }
 
-    /** Makes room, and says how many entries there is room for. */
+    /**
+     * Evicts a row if the next entry needs its space, and returns how many entries may now be
+     * written.
+     */
     int next(List<PlannedEntry> writes, int from) throws IOException {
       if (victim == plan.victims().size()) {
         return Integer.MAX_VALUE;

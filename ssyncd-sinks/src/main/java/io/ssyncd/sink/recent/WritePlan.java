@@ -16,10 +16,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a write will do to one table: which entries go in, oldest first, and which rows give way to
- * them. Rows that the cluster does not know stay, unless this node wrote them itself and no packet
- * came since, or the table is full and they are older than what would otherwise be refused: the
- * kernel itself would push them out then.
+ * The plan for writing one xt_recent table: the entries to write, oldest first, and the rows to
+ * remove. A row that is not in the replicated state normally stays. It is removed if this member
+ * wrote it and no packet has touched it since. It is also evicted if the table is full and the row
+ * is among the oldest, as the kernel itself would do.
  */
 final class WritePlan {
   private final List<PlannedEntry> writes = new ArrayList<>();
@@ -39,104 +39,115 @@ final class WritePlan {
 
   private WritePlan() {}
 
-  /** The entries to write, oldest first. */
+  /** Returns the entries to write, oldest first. */
   List<PlannedEntry> writes() {
     return writes;
   }
 
-  /** Rows that have to go before the last so many of the entries that are new to the table. */
+  /**
+   * Returns the rows to evict from a full table, oldest first. They are evicted as the new entries
+   * use up the free space.
+   */
   List<RecentAddress> victims() {
     return victims;
   }
 
   /**
-   * Rows that have to go, most of them made by an earlier write: of entries that the cluster holds
-   * no more; and, for a stock kernel took the time of that write for theirs, of clients that a
-   * sibling table has seen since, who would go on to the old backend, and of clients whose time is
-   * over.
+   * Returns the obsolete rows to remove, most of which an earlier write created. Their entries were
+   * deleted from the replicated state, or have expired, or their clients have moved to another
+   * backend. A stock kernel would keep matching such rows, because it recorded the time of the
+   * write.
    */
   List<RecentAddress> stale() {
     return stale;
   }
 
   /**
-   * Entries in place whose rows are not known, and were made by no packet: an earlier life of this
-   * node wrote them.
+   * Returns the up-to-date entries whose rows an earlier run of this daemon wrote. Those rows are
+   * not cached yet, and no packet created them.
    */
   List<PlannedEntry> adopted() {
     return adopted;
   }
 
-  /** Rows that packets or somebody made, and that the cluster wants as they are. */
+  /** Returns the kernel rows that are already up to date and need no write. */
   List<RecentRow> inPlace() {
     return inPlace;
   }
 
-  /** Of the stale rows, those whose client's time is over. */
+  /** Returns how many of the obsolete rows are removed because their entries have expired. */
   long overstayed() {
     return overstayed;
   }
 
-  /** Of the stale rows, those of entries that the cluster holds no more. */
+  /**
+   * Returns how many of the obsolete rows are removed because their entries are no longer in the
+   * replicated state.
+   */
   long forgotten() {
     return forgotten;
   }
 
-  /** Entries that are in place already, or newer there. */
+  /** Returns the number of entries whose kernel row is already up to date or newer. */
   long unchanged() {
     return unchanged;
   }
 
-  /** Entries that no rule would look at any more, had the kernel their ages. */
+  /** Returns the number of entries that are not written because they have expired. */
   long expired() {
     return expired;
   }
 
-  /** Entries whose client was seen later by a sibling table. */
+  /**
+   * Returns the number of entries that are not written because another table of the farm has a
+   * newer entry for the client.
+   */
   long leftToSiblings() {
     return leftToSiblings;
   }
 
   /**
-   * Entries that somebody took out of this table, which is the cluster's truth: it has not let go
-   * of them yet.
+   * Returns the number of entries that are not restored because they were deleted from the leader's
+   * kernel table and the deletion is not committed yet.
    */
   long takenOut() {
     return takenOut;
   }
 
-  /** Entries for which the table has no room. */
+  /** Returns the number of entries that do not fit into the table. */
   long full() {
     return full;
   }
 
-  /** Rows unknown to the cluster that give way. */
+  /**
+   * Returns the number of rows that are not in the replicated state and are evicted to make space.
+   */
   long removed() {
     return removed;
   }
 
-  /** Rows unknown to the cluster that stay. */
+  /** Returns the rows that are not in the replicated state but are kept. */
   List<RecentAddress> extras() {
     return extras;
   }
 
   /**
-   * What bears on a plan.
+   * The inputs for planning a write.
    *
-   * @param command what the kernel understands
-   * @param policy what is known of the table
-   * @param sawLater whether a sibling table saw an entry's client later
-   * @param own whether a row is as a write of this life of the node left it
-   * @param untouched the same, and no packet has come to it since, not even in the same tick
-   * @param known whether this life of the node knows a row
-   * @param truth whether what is missing though it is known was taken out on purpose
-   * @param droppedMs when an entry of that address left the cluster last, in wall-clock
-   *     milliseconds; empty if that is not known
-   * @param seenElsewhereMs when the cluster last saw that address in a sibling table
-   * @param moment translates stamps; null where they cannot be: then only what is missing is
-   *     written
-   * @param room how many rows the table holds at most
-   * @param nowMs wall-clock milliseconds
+   * @param command the write format that the kernel supports
+   * @param policy the table's policy
+   * @param sawLater tests whether another table of the farm has a newer entry for the client
+   * @param own tests whether this daemon process wrote a row and the row has no later timestamp
+   * @param untouched like {@code own}, but also excludes a row that a packet hit within the same
+   *     tick
+   * @param known tests whether this daemon process has cached a row for an address
+   * @param truth whether a cached row that is missing from the kernel was deleted deliberately
+   * @param droppedMs when an address was last deleted from the replicated state, in wall-clock
+   *     milliseconds; empty if unknown
+   * @param seenElsewhereMs when an address was last seen in another table of the farm
+   * @param moment converts jiffies; if null, only missing entries are written
+   * @param room the maximum number of rows in the table
+   * @param nowMs the current wall-clock time in milliseconds
    */
   record Circumstances(
       Command command,
@@ -151,14 +162,17 @@ final class WritePlan {
       @Nullable JiffiesMoment moment,
       int room,
       long nowMs) {
-    /** Whether a row is as an earlier life of this node left it: no packet made it. */
+    /**
+     * Returns whether an earlier run of this daemon wrote the row. Such a row is not cached, and
+     * has a TTL of 0 because no packet created it.
+     */
     boolean foundling(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
     }
 
     /**
-     * Whether the cluster let go of a row's entry while another member led, and its client was not
-     * seen here since.
+     * Returns whether the row's entry was deleted from the replicated state while another member
+     * was leader, and the client has not used this host since.
      */
     boolean outOfDate(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
@@ -169,8 +183,8 @@ final class WritePlan {
     }
 
     /**
-     * Returns whether the client has used another backend since this row last saw it. The row would
-     * send it back to the wrong one after a failover.
+     * Returns whether the client has used another backend since this row was last refreshed. The
+     * row would send the client to the wrong backend after a failover.
      */
     boolean isSuperseded(RecentRow row) {
       OptionalLong elsewhere = seenElsewhereMs.apply(row.address());
@@ -179,13 +193,16 @@ final class WritePlan {
           && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < elsewhere.getAsLong();
     }
 
-    /** Whether a row is this node's writing and nothing else. */
+    /**
+     * Returns whether the current or an earlier run of this daemon wrote the row, and no packet has
+     * refreshed it.
+     */
     boolean ours(RecentRow row) {
       return own.test(row) || foundling(row);
     }
   }
 
-  /** A plan for {@code entries} of the cluster and {@code rows} of the kernel. */
+  /** Builds a plan by comparing the replicated {@code entries} with the kernel's {@code rows}. */
   static WritePlan of(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, Circumstances in) {
     WritePlan plan = new WritePlan();
@@ -198,7 +215,8 @@ final class WritePlan {
     }
     for (RecentRow row : unknown.values()) {
       if (in.untouched().test(row) || in.outOfDate(row) || in.isSuperseded(row)) {
-        // Written from the cluster, or known to it, and not seen since: it went with its entry.
+        // The row's entry has left the replicated state and the client has not returned, so remove
+        // the row too.
         plan.stale.add(row.address());
         plan.forgotten++;
         continue;
@@ -209,17 +227,19 @@ final class WritePlan {
     return plan;
   }
 
-  /** How an entry or a row stands. */
+  /** The result of comparing a replicated entry with its kernel row. */
   private enum Standing {
     MISSING,
-    /** Its row is older, or of another age than this node wrote it with. */
+    /**
+     * The row is older than the entry, or this member wrote it with a timestamp that is too recent.
+     */
     OFF,
     IN_PLACE,
     PASSED_OVER,
     EXTRA
   }
 
-  /** Someone who wants to be in the table. */
+  /** An entry or an existing row that competes for space in the table. */
   private record Place(
       long seenMs,
       RecentAddress address,
@@ -275,8 +295,8 @@ final class WritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // A row that no packet touched is as old as its entry: written when less was known of the clock
-    // that stamped it, it may be too young.
+    // A row that no packet touched should match its entry's time. It can be too recent if it was
+    // written before the jiffies clock was well calibrated.
     boolean tooYoung = newer > slack && in.command() == Command.RESTORE && in.untouched().test(row);
     return newer < -slack || tooYoung ? Standing.OFF : Standing.IN_PLACE;
   }
@@ -288,13 +308,19 @@ final class WritePlan {
         .isPresent();
   }
 
-  /** Without a clock every row counts as new: it is in place, and nothing makes it give way. */
+  /**
+   * Returns when the row was last seen, in wall-clock milliseconds. Without a jiffies clock, every
+   * row counts as the newest, so that none is evicted for its age.
+   */
   private static long seen(RecentRow row, Circumstances in) {
     JiffiesMoment moment = in.moment();
     return moment == null ? Long.MAX_VALUE : moment.toWallMs(row.lastSeen());
   }
 
-  /** Lets the newest in, and puts what is to be written in order. */
+  /**
+   * Keeps the most recently seen candidates that fit into the table, and sorts the writes oldest
+   * first.
+   */
   private void settle(List<Place> places, Circumstances in) {
     places.sort(Comparator.comparingLong(Place::seenMs));
     int losers = Math.max(0, places.size() - in.room());
@@ -334,7 +360,7 @@ final class WritePlan {
         }
       }
       case PASSED_OVER -> {
-        // Counted already; the row stays as it is.
+        // The skipped entry was already counted, and its row stays unchanged.
       }
       case MISSING, OFF -> {
         if (entry != null) {

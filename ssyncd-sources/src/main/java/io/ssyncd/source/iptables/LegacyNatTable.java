@@ -26,37 +26,43 @@ final class LegacyNatTable {
   private static final int IPT_SO_GET_INFO = 64;
   private static final int IPT_SO_GET_ENTRIES = 65;
 
-  // struct ipt_getinfo
+  // Size and field offset of struct ipt_getinfo.
   private static final int INFO_BYTES = 84;
   private static final int INFO_SIZE = 80;
 
-  // struct ipt_get_entries
+  // Field offsets in struct ipt_get_entries.
   private static final int ENTRIES_SIZE = 32;
   private static final int FIRST_ENTRY = 40;
 
-  // struct ipt_entry
+  // Field offsets in struct ipt_entry.
   private static final int TARGET_OFFSET = 88;
   private static final int NEXT_OFFSET = 90;
 
-  /** The field comefrom: the mask of the hooks from which packets can reach the rule. */
+  /**
+   * The offset of {@code ipt_entry.comefrom}, the bit mask of the hooks from which packets can
+   * reach the rule.
+   */
   private static final int HOOKS = 92;
 
-  // struct xt_entry_target
+  // Offset and length of the name in struct xt_entry_target.
   private static final int TARGET_NAME = 2;
   private static final int TARGET_NAME_BYTES = 29;
 
-  /** The kernel refuses a read if the table was replaced since its size was requested. */
+  /**
+   * Reads are retried, because the kernel rejects a read if the table was replaced after its size
+   * was queried.
+   */
   private static final int ATTEMPTS = 3;
 
   /** The required functions of libc. It is public because jnr-ffi generates a class from it. */
   public interface LibC {
-    /** {@code man 2 socket}. */
+    /** See {@code man 2 socket}. */
     int socket(int domain, int type, int protocol);
 
-    /** {@code man 2 getsockopt}. */
+    /** See {@code man 2 getsockopt}. */
     int getsockopt(int fd, int level, int name, byte[] value, int[] length);
 
-    /** {@code man 2 close}. */
+    /** See {@code man 2 close}. */
     int close(int fd);
   }
 

@@ -1,7 +1,8 @@
 package io.ssyncd.source.iptables;
 
 /**
- * What the active rules of the IPv4 nat table do. A rule is active if packets can reach its chain.
+ * Describes the address translation that the active rules of the IPv4 nat table perform. A rule is
+ * active if packets can reach its chain.
  *
  * @param dnat whether a rule has the target DNAT
  * @param snat whether a rule has the target SNAT or MASQUERADE

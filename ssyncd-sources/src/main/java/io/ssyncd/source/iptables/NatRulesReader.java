@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the IPv4 nat table of both iptables-legacy and iptables-nft, in the network namespace of
- * the calling thread. It starts no program, so it can run several times a second. For one thread.
+ * the calling thread. No external program is started, so the table can be read several times a
+ * second. Not thread-safe.
  */
 public final class NatRulesReader implements Closeable {
   private @Nullable NftMaps nftables;
@@ -17,9 +18,9 @@ public final class NatRulesReader implements Closeable {
   private NatRules nftRules = NatRules.NONE;
 
   /**
-   * Returns the rules of both variants together.
+   * Returns the combined rules of iptables-legacy and iptables-nft.
    *
-   * @throws IOException if they cannot be read, for example without CAP_NET_ADMIN
+   * @throws IOException if the rules cannot be read, for example without CAP_NET_ADMIN
    */
   public NatRules read() throws IOException {
     if (HostMaps.withoutNetlink().isPresent()) {

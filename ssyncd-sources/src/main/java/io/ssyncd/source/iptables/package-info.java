@@ -1,4 +1,7 @@
-/** Reads what the host's iptables rules translate. Start with {@link NatRulesReader}. */
+/**
+ * Detects whether the host's iptables rules perform DNAT or SNAT. Start with {@link
+ * NatRulesReader}.
+ */
 @NullMarked
 package io.ssyncd.source.iptables;
 

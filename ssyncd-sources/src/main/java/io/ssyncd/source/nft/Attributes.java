@@ -4,11 +4,11 @@ import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
-/** Goes through the attributes of a netlink message, or of one of them. */
+/** A cursor over the attributes of a netlink message or of a nested attribute. */
 final class Attributes {
   private static final int HEAD = 4;
 
-  /** The two bits above say how it is to be read. */
+  /** The top two bits of an attribute's type field are the nested and byte-order flags. */
   private static final int TYPE = 0x3fff;
 
   private final ByteBuffer piece;
@@ -22,7 +22,7 @@ final class Attributes {
     this.next = from;
   }
 
-  /** Goes to the next one, if there is one. */
+  /** Advances to the next attribute, and returns false if there is none. */
   boolean next() {
     at = next;
     if (end - at < HEAD) {
@@ -36,17 +36,20 @@ final class Attributes {
     return piece.getShort(at + 2) & TYPE;
   }
 
-  /** Where it begins. */
+  /** Returns the buffer offset of the current attribute. */
   int position() {
     return at;
   }
 
-  /** Those inside. */
+  /** Returns a cursor over the attributes that are nested in the current attribute. */
   Attributes inner() {
     return new Attributes(piece, at + HEAD, at + length());
   }
 
-  /** A number of netfilter, of any length: they are big-endian. */
+  /**
+   * Returns the current attribute as a big-endian number of any length, which is how netfilter
+   * encodes numbers.
+   */
   long number() {
     long number = 0;
     for (int i = HEAD; i < length(); i++) {
@@ -55,17 +58,22 @@ final class Attributes {
     return number;
   }
 
-  /** The number that one of these is, from here on; 0 if it is not there. */
+  /**
+   * Advances to the next attribute of the given type and returns its number, or 0 if there is none.
+   */
   long number(int type) {
     return find(type) ? number() : 0;
   }
 
-  /** The text that one of these is, from here on; empty if it is not there. */
+  /**
+   * Advances to the next attribute of the given type and returns its string, or an empty string if
+   * there is none.
+   */
   String text(int type) {
     return find(type) ? text() : "";
   }
 
-  /** Goes on to the next of a type, if there is one. */
+  /** Advances to the next attribute of the given type, and returns false if there is none. */
   boolean find(int type) {
     while (next()) {
       if (type() == type) {
@@ -75,7 +83,10 @@ final class Attributes {
     return false;
   }
 
-  /** A number of netlink itself. */
+  /**
+   * Returns the current attribute as an int in host byte order, which is how netlink itself encodes
+   * numbers.
+   */
   int hostNumber() {
     return piece.getInt(at + HEAD);
   }
@@ -84,7 +95,7 @@ final class Attributes {
     return Bytes.read(piece.duplicate().position(at + HEAD), length() - HEAD);
   }
 
-  /** Without the NUL that ends it. */
+  /** Returns the current attribute as a string, without the terminating NUL. */
   String text() {
     String all = new String(bytes().toArray(), StandardCharsets.UTF_8);
     int end = all.indexOf('\0');

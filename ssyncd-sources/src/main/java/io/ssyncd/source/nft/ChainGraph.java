@@ -10,7 +10,7 @@ import java.util.Set;
 
 /** Collects the chains of one table, and finds those that packets can reach. */
 final class ChainGraph {
-  /** What the rules of one chain refer to. */
+  /** Summarises the rules of one chain: their maps, jump targets and address translations. */
   static final class Chain {
     final Set<String> maps = new HashSet<>();
     final Set<String> targets = new HashSet<>();
@@ -22,17 +22,19 @@ final class ChainGraph {
     boolean snat;
     final Set<InetAddress> backends = new HashSet<>();
 
-    /** Whether it translates to an address that is not in {@link #backends}. */
+    /**
+     * Whether a DNAT rule of the chain translates to an address that is not in {@link #backends}.
+     */
     boolean unknownBackends;
 
-    /** Whether it has a verdict map whose elements are unknown, and so may jump to any chain. */
+    /** Whether the chain uses a verdict map with unknown elements, and so may jump to any chain. */
     boolean unknownTargets;
   }
 
   private final Map<String, Chain> chains = new HashMap<>();
   private boolean dormant;
 
-  /** Returns the chain of that name, which is created at the first call. */
+  /** Returns the named chain, creating it if necessary. */
   Chain chain(String name) {
     return chains.computeIfAbsent(name, unused -> new Chain());
   }

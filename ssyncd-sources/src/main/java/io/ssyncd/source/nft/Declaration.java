@@ -5,14 +5,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * A map or set, as it is declared in its table.
+ * The declaration of an nftables map or set.
  *
- * @param handle its number, which no other map of the table ever had
- * @param flags {@code enum nft_set_flags} in nf_tables.h
- * @param key the type of its keys; empty for one that is not kept
- * @param data the type of its data; empty for one that is not kept
- * @param size the most elements that it takes; 0 if that is not declared
- * @param limit what each element carries beside its data, if that is a {@link Limit}
+ * @param handle the kernel's ID for the map, never reused within its table
+ * @param flags see {@code enum nft_set_flags} in nf_tables.h
+ * @param key the key type, or empty if the type is unsupported
+ * @param data the data type, or empty if the type is unsupported
+ * @param size the maximum number of elements, or 0 if not declared
+ * @param limit the name of the limit or quota that each element carries, if any; see {@link Limit}
  */
 record Declaration(
     MapName name,
@@ -23,7 +23,7 @@ record Declaration(
     long timeoutMs,
     int size,
     Optional<String> limit) {
-  /** It has no name of its own: it is part of a rule. */
+  /** The flag of an anonymous set, which is written inline in a rule. */
   static final int ANONYMOUS = 0x1;
 
   static final int CONSTANT = 0x2;
@@ -31,21 +31,21 @@ record Declaration(
   static final int TIMEOUT = 0x10;
   static final int OBJECTS = 0x40;
 
-  /** No flag of the kernel's, but a type of data: what becomes of a packet. */
+  /** A pseudo-flag, unknown to the kernel, that marks a map whose values are verdicts. */
   static final int VERDICTS = 0x1000000;
 
   private static final int VERDICT_TYPE = 0xffffff00;
 
-  /** {@code enum nft_set_attributes} in nf_tables.h. */
+  /** Values of {@code enum nft_set_attributes} in nf_tables.h. */
   static final int TABLE_ATTRIBUTE = 1;
 
   static final int NAME_ATTRIBUTE = 2;
 
-  /** Reads one of the kernel's messages. */
+  /** Parses a set declaration from the attributes of a netlink message. */
   static Declaration read(int family, Attributes from) {
     String table = "";
     String name = "";
-    // The type's number and its length, of keys and of data.
+    // Holds the key type, key length, data type and data length.
     int[] types = new int[4];
     int flags = 0;
     int size = 0;
@@ -64,7 +64,7 @@ record Declaration(
         case 17 -> limit = Limit.ofOne(from.inner());
         case 18 -> limit = Limit.of(from.inner());
         default -> {
-          // Nothing that elements depend on.
+          // Other attributes do not affect the elements.
         }
       }
     }
@@ -84,9 +84,9 @@ record Declaration(
   }
 
   /**
-   * As the source and the sink see it.
+   * Converts this declaration to the description that the source and the sink use.
    *
-   * @param tableHandle the number of its table, which no other table ever had
+   * @param tableHandle the kernel's ID for the table, which is never reused
    */
   MapShape shape(long tableHandle) {
     return new MapShape(

@@ -10,7 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Reads the maps and sets out of what {@code nft -a -t list} prints, line by line. */
+/**
+ * Parses the declarations of maps and sets from the output of {@code nft -a -t list}, line by line.
+ */
 final class DeclarationText {
   private static final Pattern TABLE = Pattern.compile("table (\\S+ \\S+) \\{ # handle (\\d+)");
   private static final Pattern MAP = Pattern.compile("\t(?:map|set) (\\S+) \\{ # handle (\\d+)");
@@ -22,7 +24,7 @@ final class DeclarationText {
           "interval", Declaration.INTERVAL,
           "timeout", Declaration.TIMEOUT);
 
-  /** What a field can be called, with {@code type} and with {@code typeof}. */
+  /** Maps the names that can appear after {@code type} or {@code typeof} to field types. */
   private static final Map<String, FieldType> FIELDS = new HashMap<>();
 
   static {
@@ -52,13 +54,13 @@ final class DeclarationText {
   private String table = "";
   private long tableHandle;
 
-  /** Of the map that is being read: its name, and then its lines by their first words. */
+  /** The name of the map that is being parsed, or an empty string between maps. */
   private String map = "";
 
   private long handle;
   private final Map<String, String> lines = new HashMap<>();
 
-  /** All that were read. */
+  /** Returns the maps and sets that were parsed so far. */
   List<MapShape> shapes() {
     return List.copyOf(shapes);
   }
@@ -90,7 +92,7 @@ final class DeclarationText {
     for (String flag : line("flags").split(",")) {
       flags |= FLAGS.getOrDefault(flag, 0);
     }
-    // Those that elements carry are in one line, behind the first.
+    // nft prints all per-element statements on one line, which is stored under its first word.
     Stream<String> carried =
         Stream.of("counter", "last", "limit", "quota", "ct")
             .filter(lines::containsKey)
@@ -110,7 +112,10 @@ final class DeclarationText {
     return lines.getOrDefault(first, "");
   }
 
-  /** Empty if one of the fields is not kept in the cluster. */
+  /**
+   * Parses a concatenated type, such as {@code ipv4_addr . inet_service}. Returns empty if a field
+   * type is unsupported.
+   */
   private static Optional<FieldTypes> types(String text) {
     List<FieldType> fields = new ArrayList<>();
     for (String field : text.split(" \\. ")) {

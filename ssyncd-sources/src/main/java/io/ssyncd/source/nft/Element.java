@@ -3,23 +3,25 @@ package io.ssyncd.source.nft;
 import io.ssyncd.session.Bytes;
 
 /**
- * An element of a map, as the kernel holds it: key and data are its registers.
+ * An element of an nftables map, with its key and data in the kernel's byte layout.
  *
- * @param data none in a set
- * @param timeoutMs its own timeout; 0 if it has the map's
- * @param endMs when it expires, in wall-clock milliseconds since 1970; 0 if it never does
+ * @param data empty for an element of a set
+ * @param timeoutMs the element's own timeout, or 0 if the map's timeout applies
+ * @param endMs the expiry time in wall-clock milliseconds since 1970, or 0 if the element never
+ *     expires
  */
 public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
   /**
-   * What is left of it, as a map of this shape takes it.
+   * Returns the remaining lifetime to use when adding this element to the map.
    *
-   * @return 0 if that is for the map to say; negative if it has expired
+   * @return 0 to use the map's default, or a negative value if the element has expired
    */
   long leftMs(MapShape map, long nowMs) {
     if (endMs == 0) {
       return 0;
     }
-    // The kernel refuses more than the timeout, as a clock that was set back would have it.
+    // The kernel rejects a lifetime above the timeout, which could result from a backward clock
+    // step.
     long most = timeoutMs > 0 ? timeoutMs : map.timeoutMs();
     long left = endMs - nowMs;
     return left <= 0 ? -1 : most > 0 ? Math.min(left, most) : left;

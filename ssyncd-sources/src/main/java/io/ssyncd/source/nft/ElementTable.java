@@ -4,8 +4,9 @@ import io.ssyncd.session.Bytes;
 import java.util.Arrays;
 
 /**
- * Elements in arrays, some 40 bytes for one with an IPv4 address and a mark: a map may have a
- * million. Each has an index, which holds until something is removed. Not thread-safe.
+ * A compact open-addressing hash table of nftables elements. An element with an IPv4 address and a
+ * mark takes about 40 bytes, which matters because a map may have a million. An element's index is
+ * valid until the next removal. Not thread-safe.
  */
 final class ElementTable {
   private static final int LEAST_ROOM = 8;
@@ -14,10 +15,13 @@ final class ElementTable {
   private final int stride;
   private int size;
 
-  /** An element's index + 1, at the place that its key's hash names or soon after; else 0. */
+  /**
+   * Hash slots with linear probing. Each slot holds an element's index plus 1, or 0 if the slot is
+   * free.
+   */
   private int[] places;
 
-  /** The keys, each followed by its data. */
+  /** The key of each element, followed by its data. */
   private byte[] bytes;
 
   private long[] ends;
@@ -25,10 +29,10 @@ final class ElementTable {
   private byte[] notes;
 
   /**
-   * Without elements.
+   * Creates an empty cache.
    *
-   * @param keyBytes the length of all keys
-   * @param dataBytes the length of all data
+   * @param keyBytes the length of every key
+   * @param dataBytes the length of every value
    */
   ElementTable(int keyBytes, int dataBytes) {
     this.keyBytes = keyBytes;
@@ -45,7 +49,7 @@ final class ElementTable {
     return size;
   }
 
-  /** The index of a key; -1 if it is not there. */
+  /** Returns the index of the element with the given key, or -1 if there is none. */
   int find(Bytes key) {
     for (int place = home(key); places[place] != 0; place = after(place)) {
       if (holds((places[place] - 1) * stride, key)) {
@@ -55,7 +59,10 @@ final class ElementTable {
     return -1;
   }
 
-  /** Adds an element that is not there; it has no times and no notes. */
+  /**
+   * Adds an element with zero times and no flags, and returns its index. The key must not be
+   * present.
+   */
   int add(Bytes key, Bytes data) {
     if (key.length() != keyBytes) {
       throw new IllegalArgumentException(
@@ -74,7 +81,7 @@ final class ElementTable {
     return index;
   }
 
-  /** Removes an element; the last one gets its index. */
+  /** Removes an element and moves the last element to the freed index. */
   void remove(int index) {
     free(place(index));
     int last = --size;
@@ -181,7 +188,7 @@ final class ElementTable {
     return place;
   }
 
-  /** Who was pushed past the place moves up, or he would not be found. */
+  /** Frees a slot and shifts later entries back, so that linear probing still finds them. */
   private void free(int place) {
     int free = place;
     for (int next = after(free); places[next] != 0; next = after(next)) {

@@ -11,11 +11,14 @@ import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Elements of one map as nft writes them: {@code 10.0.0.1 timeout 2m expires 1m5s7ms : 0x200}. */
+/**
+ * Parses and formats the elements of one map in the syntax of the nft program, such as {@code
+ * 10.0.0.1 timeout 2m expires 1m5s7ms : 0x200}.
+ */
 final class ElementText {
   private static final String BEGIN = "\t\telements = {";
 
-  /** A comma ends an element; comments have any characters but quotes. */
+  /** Matches a quoted comment, a bare word, or the comma that ends an element. */
   private static final Pattern WORD = Pattern.compile("\"[^\"]*\"|[^\\s,]+|,");
 
   private static final Pattern PART = Pattern.compile("(\\d+)(ms|[dhms])");
@@ -28,12 +31,14 @@ final class ElementText {
     this.map = map;
   }
 
-  /** A key, as it is written. */
   String key(Bytes key) {
     return map.key().text(map.key().swapMarks(key));
   }
 
-  /** An element, as it is added; empty if it has expired. */
+  /**
+   * Formats an element for an nft command, with its remaining lifetime. Returns empty if the
+   * element has expired.
+   */
   Optional<String> left(Element element) {
     long leftMs = element.leftMs(map, System.currentTimeMillis());
     if (leftMs < 0) {
@@ -48,7 +53,7 @@ final class ElementText {
   }
 
   /**
-   * Takes a line of a listing.
+   * Parses one line of nft's listing and passes each complete element to the consumer.
    *
    * @param madeMs when the listing was made, in wall-clock milliseconds since 1970
    */
@@ -75,7 +80,8 @@ final class ElementText {
     int colon = words.indexOf(":");
     List<String> left = colon < 0 ? words : words.subList(0, colon);
     List<String> right = colon < 0 ? List.of() : words.subList(colon + 1, words.size());
-    // No session is a limit, nor the element of all keys that no other has.
+    // Skip the catch-all element and elements with a limit, because they do not bind a client to a
+    // backend.
     if (!left.isEmpty() && !left.get(0).equals("*") && Limit.of(left).isEmpty()) {
       long expires = time(left, "expires");
       each.accept(
@@ -92,7 +98,7 @@ final class ElementText {
     return at < 0 || at + 1 == words.size() ? 0 : milliseconds(words.get(at + 1));
   }
 
-  /** A time as nft writes it: {@code 1d2h3m4s5ms}. */
+  /** Parses a duration in nft's format, such as {@code 1d2h3m4s5ms}. */
   static long milliseconds(String text) {
     long sum = 0;
     for (Matcher part = PART.matcher(text); part.find(); ) {
@@ -109,7 +115,10 @@ final class ElementText {
     return sum;
   }
 
-  /** The fields that these words begin with: every second one is a dot. */
+  /**
+   * Parses the concatenated fields at the start of {@code words}. Every second word is the
+   * separating dot.
+   */
   private static Bytes bytes(FieldTypes types, List<String> words) throws IOException {
     List<String> fields = new ArrayList<>();
     for (int i = 0; i < types.fields().size() && 2 * i < words.size(); i++) {

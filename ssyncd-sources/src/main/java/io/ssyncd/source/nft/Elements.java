@@ -5,12 +5,15 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Elements in netlink messages ({@code enum nft_set_elem_attributes} in nf_tables.h). */
+/**
+ * Encodes and decodes map elements in netlink messages ({@code enum nft_set_elem_attributes} in
+ * nf_tables.h).
+ */
 final class Elements {
   static final int TABLE = 1;
   static final int MAP = 2;
 
-  /** Of a message, the list of elements. */
+  /** The message attribute that contains the list of elements. */
   static final int LIST = 3;
 
   private static final int ITEM = 1;
@@ -25,9 +28,9 @@ final class Elements {
   private Elements() {}
 
   /**
-   * Shows the elements of a message.
+   * Passes each element of a message to the consumer.
    *
-   * @param madeMs when the kernel made it: what is left of elements counts from there
+   * @param madeMs when the kernel created the message; remaining lifetimes count from this time
    */
   static void read(Attributes message, long madeMs, Consumer<Element> each) {
     if (!message.find(LIST)) {
@@ -42,7 +45,10 @@ final class Elements {
     }
   }
 
-  /** Null for what is no session: a limit, or the element of all keys that no other has. */
+  /**
+   * Decodes one element. Returns null for the catch-all element and for an element with a limit,
+   * which are not replicated.
+   */
   private static @Nullable Element read(Attributes from, long madeMs) {
     Bytes key = null;
     Bytes data = Bytes.EMPTY;
@@ -58,19 +64,19 @@ final class Elements {
         case EXPRESSION -> limit |= Limit.ofOne(from.inner()).isPresent();
         case EXPRESSIONS -> limit |= Limit.of(from.inner()).isPresent();
         default -> {
-          // Comments are not kept.
+          // Other attributes, such as comments, are not replicated.
         }
       }
     }
     return key == null || limit ? null : new Element(key, data, timeoutMs, endMs);
   }
 
-  /** Nothing for a verdict. */
+  /** Returns the bytes of a data attribute, or empty bytes if the attribute is a verdict. */
   private static Bytes value(Attributes data) {
     return data.next() && data.type() == VALUE ? data.bytes() : Bytes.EMPTY;
   }
 
-  /** Adds an element that is named by its key. */
+  /** Appends an element that consists only of its key, for a lookup or a deletion. */
   static void write(Requests out, Bytes key) {
     int item = out.open(ITEM);
     write(out, KEY, key);
@@ -78,9 +84,9 @@ final class Elements {
   }
 
   /**
-   * Adds an element.
+   * Appends a complete element to the request.
    *
-   * @param leftMs until it expires; 0 to leave that to the map
+   * @param leftMs the remaining lifetime, or 0 to use the map's default
    */
   static void write(Requests out, Element element, long leftMs) {
     int item = out.open(ITEM);
@@ -103,10 +109,10 @@ final class Elements {
   }
 
   /**
-   * The key of the element that an error names.
+   * Returns the key of the element that a netlink error refers to, or null if the error refers to
+   * no element.
    *
-   * @param sent the requests
-   * @return null if it names none
+   * @param sent the requests that were sent
    */
   static @Nullable Bytes key(ByteBuffer sent, Messages error) {
     Messages requests = new Messages(sent);

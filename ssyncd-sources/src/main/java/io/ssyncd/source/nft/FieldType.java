@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The type of a field of a map's key or data, as far as maps of balancers have them. The codes are
- * those that nft puts into a map's declaration ({@code enum datatypes} in its datatype.h): to the
- * kernel they mean nothing.
+ * The supported types for a field of an nftables map's key or data. The nft program stores these
+ * codes in a map's declaration ({@code enum datatypes} in its datatype.h). The kernel does not
+ * interpret them.
  */
 public enum FieldType {
   IPV4_ADDR(7, 4),
@@ -23,7 +23,7 @@ public enum FieldType {
   INET_SERVICE(13, 2),
   MARK(19, 4);
 
-  /** How IPv6 addresses begin that stand for one of IPv4: they end like that one. */
+  /** The prefix of an IPv4-mapped IPv6 address. */
   private static final String MAPPED = "::ffff:";
 
   private static final Pattern V6 = Pattern.compile("[0-9a-fA-F]*:[0-9a-fA-F:.]*");
@@ -36,22 +36,22 @@ public enum FieldType {
     this.bytes = bytes;
   }
 
-  /** Its number in declarations. */
+  /** Returns the number that identifies this type in a map declaration. */
   public int code() {
     return code;
   }
 
-  /** How many bytes a value has, without those that pad it. */
+  /** Returns the length of a value in bytes, without padding. */
   public int bytes() {
     return bytes;
   }
 
-  /** The name that nft gives it. */
+  /** Returns the type's name in nft syntax, such as {@code ipv4_addr}. */
   public String word() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** A value as nft writes it, from that many bytes. */
+  /** Formats a value of this type in nft syntax. */
   String text(byte[] value) {
     return switch (this) {
       case IPV4_ADDR, IPV6_ADDR -> address(value);
@@ -72,7 +72,10 @@ public enum FieldType {
     }
   }
 
-  /** The bytes of a value that nft wrote, without names; empty if it is none. */
+  /**
+   * Parses a numeric value in nft syntax. Returns empty if the text is invalid or is a symbolic
+   * name.
+   */
   Optional<byte[]> value(String text) {
     try {
       return switch (this) {
@@ -101,7 +104,7 @@ public enum FieldType {
 
   private static Optional<byte[]> v6(String text) {
     if (!V6.matcher(text).matches()) {
-      return Optional.empty(); // and no name that is looked up
+      return Optional.empty(); // Return early, so that a host name never causes a DNS lookup.
     }
     try {
       byte[] address = InetAddress.getByName(text).getAddress();
@@ -125,7 +128,7 @@ public enum FieldType {
         : Optional.empty();
   }
 
-  /** The type of that number; empty for one that is not kept in the cluster. */
+  /** Returns the type with the given code, or empty if the type is unsupported. */
   static Optional<FieldType> of(int code) {
     return Arrays.stream(values()).filter(type -> type.code == code).findFirst();
   }

@@ -13,22 +13,25 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /**
- * The type of a map's key, or of its data: one field, or several joined. Their bytes are the
- * kernel's: a field alone as it is, of several each padded to four bytes. The kernel has marks in
- * the host's order; records have them big-endian, as everything else.
+ * The type of an nftables map's key or data: one field, or a concatenation of fields. As in the
+ * kernel, each field of a concatenation is padded to four bytes. The kernel stores packet marks in
+ * host byte order, but records store them big-endian.
  *
- * @param fields in their order; none for the data of a set
+ * @param fields the fields in order; empty for the data of a set
  */
 public record FieldTypes(List<FieldType> fields) {
-  /** Of the data of sets, which have none. */
+  /** The data type of a set, which has no data. */
   public static final FieldTypes NONE = new FieldTypes(List.of());
 
-  /** In a declaration each field has so many bits, the last one the lowest. */
+  /**
+   * The number of bits per field in a concatenated type code. The last field occupies the lowest
+   * bits.
+   */
   private static final int CODE_BITS = 6;
 
   private static final int CODE_MASK = (1 << CODE_BITS) - 1;
 
-  /** Those that were met, by their codes: a million records have the same few. */
+  /** Decoded types by code. They are cached because a million records share only a few types. */
   private static final Map<Integer, FieldTypes> MET = new ConcurrentHashMap<>();
 
   private static final int MOST_MET = 1_000;
@@ -37,7 +40,7 @@ public record FieldTypes(List<FieldType> fields) {
     fields = List.copyOf(fields);
   }
 
-  /** What a declaration's number means; empty if one of the fields is not kept in the cluster. */
+  /** Decodes the type code of a map declaration. Returns empty if a field type is unsupported. */
   public static Optional<FieldTypes> of(int code) {
     FieldTypes met = MET.get(code);
     if (met != null) {
@@ -63,7 +66,7 @@ public record FieldTypes(List<FieldType> fields) {
     return Optional.of(new FieldTypes(fields));
   }
 
-  /** The number in declarations. */
+  /** Returns the type code that a map declaration uses for these fields. */
   public int code() {
     int code = 0;
     for (FieldType field : fields) {
@@ -72,7 +75,7 @@ public record FieldTypes(List<FieldType> fields) {
     return code;
   }
 
-  /** How many bytes they take. */
+  /** Returns the length of a value in bytes, including padding. */
   public int bytes() {
     return fields.size() == 1
         ? fields.get(0).bytes()
@@ -83,7 +86,10 @@ public record FieldTypes(List<FieldType> fields) {
     return field.bytes() + 3 & ~3;
   }
 
-  /** Turns marks from the kernel's order into that of records, or back. */
+  /**
+   * Converts the packet marks in a value between host byte order (kernel) and big-endian (records),
+   * in either direction.
+   */
   public Bytes swapMarks(Bytes registers) {
     if (ByteOrder.nativeOrder() == ByteOrder.BIG_ENDIAN || !fields.contains(FieldType.MARK)) {
       return registers;
@@ -103,7 +109,10 @@ public record FieldTypes(List<FieldType> fields) {
     return Bytes.of(swapped);
   }
 
-  /** Each field of a record's bytes, as nft writes it; wrong bytes are hexadecimal digits. */
+  /**
+   * Formats each field of a record's key or data in nft syntax. A value of the wrong length is
+   * returned in hexadecimal.
+   */
   public List<String> texts(Bytes registers) {
     if (registers.length() != bytes()) {
       return List.of(registers.hex());
@@ -118,12 +127,15 @@ public record FieldTypes(List<FieldType> fields) {
     return texts;
   }
 
-  /** A record's bytes as nft writes them: {@code 10.0.0.1 . 80}. */
+  /** Formats a record's key or data in nft syntax, such as {@code 10.0.0.1 . 80}. */
   public String text(Bytes registers) {
     return String.join(" . ", texts(registers));
   }
 
-  /** The bytes of a record that nft wrote so; empty if these are no such fields. */
+  /**
+   * Parses one text per field into a record's bytes. Returns empty if a field is missing or
+   * invalid.
+   */
   Optional<Bytes> bytes(List<String> texts) {
     ByteBuffer all = ByteBuffer.allocate(bytes());
     for (int i = 0; i < fields.size(); i++) {
@@ -138,7 +150,7 @@ public record FieldTypes(List<FieldType> fields) {
     return Optional.of(Bytes.of(all.array()));
   }
 
-  /** As nft declares them: {@code ipv4_addr . inet_service}. */
+  /** Returns the type in nft syntax, such as {@code ipv4_addr . inet_service}. */
   @Override
   public String toString() {
     return fields.stream().map(FieldType::word).collect(Collectors.joining(" . "));

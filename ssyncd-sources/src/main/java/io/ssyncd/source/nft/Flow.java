@@ -3,11 +3,11 @@ package io.ssyncd.source.nft;
 import io.ssyncd.session.Bytes;
 
 /**
- * A flow that conntrack has come to know, as its first packet had it.
+ * A new connection that conntrack reported, with the addresses and ports of its first packet.
  *
- * @param source an address of 4 or 16 bytes, as {@code destination} is
- * @param protocol as in {@code /etc/protocols}
- * @param sourcePort 0 in protocols without ports, as {@code destinationPort} is
+ * @param source an address of 4 or 16 bytes, like {@code destination}
+ * @param protocol the IP protocol number
+ * @param sourcePort 0 for a protocol without ports, like {@code destinationPort}
  */
 public record Flow(
     Bytes source, Bytes destination, int protocol, int sourcePort, int destinationPort) {
@@ -18,7 +18,7 @@ public record Flow(
   private static final int SOURCE_PORT = 2;
   private static final int DESTINATION_PORT = 3;
 
-  /** Reads an event ({@code enum ctattr_type} in nfnetlink_conntrack.h). */
+  /** Parses a conntrack event ({@code enum ctattr_type} in nfnetlink_conntrack.h). */
   static Flow read(Attributes event) {
     Bytes[] ends = {Bytes.EMPTY, Bytes.EMPTY};
     int[] numbers = new int[DESTINATION_PORT + 1];
@@ -27,7 +27,7 @@ public record Flow(
       Attributes inner = tuple.inner();
       while (inner.next()) {
         if (tuple.type() == ADDRESSES) {
-          // Sources have odd numbers, of both families.
+          // Source addresses have odd attribute types, for both IPv4 and IPv6.
           ends[inner.type() + 1 & 1] = inner.bytes();
         } else if (tuple.type() == PROTOCOL && inner.type() < numbers.length) {
           numbers[inner.type()] = (int) inner.number();

@@ -5,15 +5,16 @@ import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/** What rules may have made of a flow: the keys that it can have in a map. */
+/** Derives the keys under which nftables rules may have stored a new connection in a map. */
 final class FlowKeys {
   private FlowKeys() {}
 
   /**
-   * The keys of a type. The first address is the client's, a second one that of the service; a port
-   * can be either's, so both are tried.
+   * Returns the possible map keys of a connection. The key's first address is taken as the client's
+   * and a second address as the service's. A port may belong to either side, so both are tried.
    *
-   * @return empty if a flow does not tell such a key, or is of the other family
+   * @return an empty set if the key cannot be derived from a connection, or uses the other address
+   *     family
    */
   static Set<Bytes> of(FieldTypes type, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();

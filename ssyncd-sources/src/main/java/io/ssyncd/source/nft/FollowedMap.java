@@ -13,36 +13,46 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A map that is followed: what its elements were like when they were last seen, and what of that
- * was told. Thread-safe.
+ * Tracks the elements of one nftables map between scans, and reports their changes to the cluster.
+ * Thread-safe.
  *
- * <p>The kernel says how long an element has left, so its end is known the later the more exactly:
- * whatever comes between the clock and the kernel makes it look earlier. Of an element at rest the
- * latest end is right. While packets come its end moves with them; it is told by and by, and
- * exactly once it rests.
+ * <p>The kernel reports remaining lifetimes, so any delay in a measurement makes the computed
+ * expiry too early. For an idle element, the latest measured expiry is therefore the most accurate.
+ * While packets extend an expiry, the expiry is reported at intervals, and exactly once it stops
+ * moving.
  *
- * <p>Times are those of records: this host's clock, and what it lost if it was set back, see
+ * <p>Times are this host's clock plus all its backward steps; see
  * docs/internals/design/replicated-state.md.
  */
 final class FollowedMap {
-  /** An element that this many listings after the first did not show was added later. */
+  /**
+   * An element that is absent from the first scan and from this many further scans must have been
+   * added later.
+   */
   static final int STALE_CHECK_LOOKS = 10;
 
-  /** An end that moves by less does not move: the kernel counts in ticks, of up to 10 ms. */
+  /**
+   * Smaller changes of an expiry time are ignored, because the kernel counts in ticks of up to 10
+   * ms.
+   */
   static final long ROUNDED_MS = 12;
 
-  /** By so much an end may be off that was measured on a busy host, or told. */
+  /** The possible error of an expiry time that was measured on a busy host or replicated. */
   static final long NOISE_MS = 100;
 
-  /** It showed since the look or review began. */
+  /** Element flag: the kernel has returned the element during the current scan or expiry check. */
   private static final int SEEN = 1;
 
-  /** It looked earlier than before: twice in a row is no noise. */
+  /**
+   * Element flag: the last measured expiry was earlier than the known expiry. Two such measurements
+   * in a row count as a real change.
+   */
   private static final int EARLIER = 2;
 
   /**
-   * The cluster has it otherwise, and that is newer: it counts once a packet comes. What was told
-   * is when that was found.
+   * Element flag: the replicated state is newer, so the element is not reported until a packet
+   * refreshes it. The element's reported-expiry field then holds the time at which this flag was
+   * set.
    */
   private static final int OUTDATED = 4;
 
@@ -52,21 +62,30 @@ final class FollowedMap {
   private final int refreshPercent;
   private final ElementTable known;
 
-  /** Nothing was seen of it before. */
+  /** True until the first complete scan of the map has ended. */
   private boolean first = true;
 
-  /** When the first look ended, in the time of records. Only valid once {@link #first} is false. */
+  /**
+   * When the first scan ended, by the clock of {@link #now}. Valid only once {@link #first} is
+   * false.
+   */
   private long firstLookEndMs;
 
-  /** For how many more looks a new element may be one that the first listing omitted. */
+  /**
+   * The number of further scans in which a new element may be an old one that the first listing
+   * omitted.
+   */
   private int staleCheckLooksLeft;
 
-  /** Elements are held against what the cluster has. */
+  /**
+   * Whether the current scan compares elements with the replicated state instead of with the
+   * previous scan.
+   */
   private boolean comparing = true;
 
   private int configured;
 
-  /** How long elements live after a packet, as far as that is known. */
+  /** The best known lifetime of an element after its last packet. */
   private long lifeMs;
 
   private long reviewAt;
@@ -84,20 +103,22 @@ final class FollowedMap {
     return shape;
   }
 
-  /** A look at the whole map begins. */
+  /** Starts a scan of the whole map. */
   synchronized void beginLook() {
     configured = 0;
     beginReview();
   }
 
-  /** A look at some of the known elements begins. */
+  /** Starts a check that looks up only some known elements by key. */
   synchronized void beginReview() {
     for (int i = 0; i < known.size(); i++) {
       known.clearFlag(i, SEEN);
     }
   }
 
-  /** The look has come to its end, and all that did not show has been asked for. */
+  /**
+   * Ends a full scan. The caller must already have looked up all elements that the listing omitted.
+   */
   synchronized void endLook() {
     if (first) {
       firstLookEndMs = now();
@@ -109,38 +130,45 @@ final class FollowedMap {
     comparing = false;
   }
 
-  /** Changes were dropped: the next look holds all elements against what the cluster has. */
+  /**
+   * Makes the next scan compare all elements with the replicated state. Called after changes were
+   * dropped.
+   */
   synchronized void compare() {
     comparing = true;
   }
 
   /**
-   * A look or review ended. The next review comes after a quarter of the elements' life, unless a
-   * look does, or unless this would take more than a tenth of a processor.
+   * Schedules the next lookup of expiring elements for a quarter of the element lifetime from now,
+   * or later if lookups would use more than 10 % of a CPU. Called after each scan or lookup pass.
    */
   synchronized void looked(long now, long costNanos) {
     reviewAt = now + Math.max(TimeUnit.MILLISECONDS.toNanos(lifeMs / 4), 10 * costNanos);
   }
 
-  /** Whether nobody has looked for so long that records of busy clients may run out. */
+  /**
+   * Returns whether the map was last checked so long ago that the records of active clients may
+   * expire.
+   */
   synchronized boolean isReviewDue(long now) {
     return !first && now - reviewAt >= 0;
   }
 
-  /** Whether a whole look at it has ended. */
   synchronized boolean isKnown() {
     return !first;
   }
 
   /**
-   * An element is there.
+   * Processes an element that the kernel returned.
    *
-   * @param behindMs what the clock lost by being set back
-   * @return whether that was told
+   * @param behindMs the total of the clock's backward steps
+   * @return whether a change was reported to the cluster
    */
   synchronized boolean take(Element element, long behindMs) {
     if (element.endMs() == 0) {
-      configured++; // If it had an end before it is no session any more, see gone().
+      configured++; // An element without an expiry is configuration. It is not marked as seen, so
+                    // any record of
+      // it is deleted after the scan.
       return false;
     }
     long endMs = element.endMs() + behindMs;
@@ -169,7 +197,10 @@ final class FollowedMap {
     return false;
   }
 
-  /** Compares with what is known. */
+  /**
+   * Updates the cached element, and returns whether its data or expiry changed enough to be
+   * replicated.
+   */
   private boolean changed(int index, Element element, long endMs) {
     if (!known.hasData(index, element.data())) {
       known.data(index, element.data());
@@ -190,7 +221,10 @@ final class FollowedMap {
     return untold > NOISE_MS && (!moved && !earlier || untold > refresh(entry(element, endMs)));
   }
 
-  /** Compares with what the cluster has. At first the newer one is right, later the kernel is. */
+  /**
+   * Returns whether the local element should replace the replicated record. In the first scan the
+   * newer of the two wins. In later scans the kernel wins.
+   */
   private boolean differs(int index, Element element, long endMs) {
     known.data(index, element.data());
     known.end(index, endMs);
@@ -211,11 +245,10 @@ final class FollowedMap {
   }
 
   /**
-   * Whether the cluster had deleted this element, or held a newer record of it, before the first
-   * look. That look detects such elements, but its listing can omit some (see {@link
-   * NftMaps#list}). They first appear in a later listing and must not be replicated as new. An
-   * element that an operator adds with such an old expiry cannot be distinguished from them, so the
-   * check ends after {@link #STALE_CHECK_LOOKS} looks.
+   * Returns whether the cluster had deleted this element, or held a newer record of it, before the
+   * first scan. The first listing can omit such elements (see {@link NftMaps#list}), and they must
+   * not be replicated as new when they appear later. An element that an operator adds with an old
+   * expiry looks the same, so the check ends after {@link #STALE_CHECK_LOOKS} scans.
    */
   private boolean wasStaleAtFirstLook(Element element, long endMs) {
     NftEntry here = entry(element, endMs);
@@ -223,8 +256,8 @@ final class FollowedMap {
       return false;
     }
     OpaqueRecord record = here.toRecord();
-    // An element deleted since the first look has been added again, as when an operator restores
-    // a saved map with its remaining times. That is a change to replicate.
+    // The element was deleted after the first scan and added again, as when an operator restores a
+    // saved map. That change must be replicated.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstLookEndMs) {
       return false;
@@ -235,7 +268,10 @@ final class FollowedMap {
         : endMs + NOISE_MS < endMs(held, here);
   }
 
-  /** When a record expires. A record of a later format is assumed to live as long as ours. */
+  /**
+   * Returns when a replicated record expires. A record in an unknown newer format is assumed to
+   * have the local element's lifetime.
+   */
   private static long endMs(SessionRecord held, NftEntry here) {
     return NftEntry.of(held).map(NftEntry::endMs).orElse(held.usedMs() + here.lifeMs());
   }
@@ -246,19 +282,27 @@ final class FollowedMap {
     return false;
   }
 
-  /** It was left here when its record went, while another member led. */
+  /**
+   * Returns whether the local element was last used before the cluster deleted its record, for
+   * example under another leader.
+   */
   private boolean isLeftOver(OpaqueRecord here) {
     OptionalLong dropped = reporter.table().droppedAtMs(here.key());
     return dropped.isPresent() && here.usedMs() + NOISE_MS < dropped.getAsLong();
   }
 
-  /** Whether it may have been cleared or purged while this daemon was down. */
+  /**
+   * Returns whether the element was last used before the latest clear or purge of its map, which
+   * may have happened while this daemon was down.
+   */
   private boolean predatesWatermark(OpaqueRecord here) {
     OptionalLong watermark = reporter.table().dropWatermarkMs(here.key().scope());
     return watermark.isPresent() && here.usedMs() + NOISE_MS < watermark.getAsLong();
   }
 
-  /** By how much the end of a busy client has to move to be told. */
+  /**
+   * Returns how far an active client's expiry must advance before the element is replicated again.
+   */
   private long refresh(NftEntry here) {
     return Math.max(NOISE_MS, here.lifeMs() * refreshPercent / 100);
   }
@@ -272,15 +316,16 @@ final class FollowedMap {
     return lifeMs;
   }
 
-  /** The time of records. */
+  /** Returns the current time for record timestamps: the wall clock plus all its backward steps. */
   long now() {
     return clock.millis() + clock.behindMillis();
   }
 
   /**
-   * Some of those that did not show since the look or review began.
+   * Returns keys of cached elements that the kernel has not returned in the current scan or expiry
+   * check.
    *
-   * @param untilMs only those whose end is not later, as far as that is known
+   * @param untilMs only elements that are known to expire by this time are included
    */
   synchronized List<Bytes> unseen(int most, long untilMs) {
     List<Bytes> keys = new ArrayList<>();
@@ -293,17 +338,18 @@ final class FollowedMap {
   }
 
   /**
-   * The kernel was asked for these elements: those that have not shown meanwhile are gone, or are
-   * configuration by now.
+   * Removes those of the given elements that a lookup by key did not find either, or that no longer
+   * have an expiry, and reports their deletion.
    *
-   * @return whether anything was told
+   * @return whether any deletion was reported
    */
   synchronized boolean gone(List<Bytes> keys) {
     boolean told = false;
     for (Bytes key : keys) {
       int index = known.find(key);
       if (index >= 0 && !known.is(index, SEEN)) {
-        // The cluster's own state of an outdated one was never here.
+        // Do not delete the record of an outdated element, because the newer replicated version was
+        // never in this kernel.
         told |= !known.is(index, OUTDATED) && reporter.delete(record(key));
         known.remove(index);
       }
@@ -311,7 +357,7 @@ final class FollowedMap {
     return told;
   }
 
-  /** A record's time is over: it goes unless its element is here. */
+  /** Deletes an expired record from the cluster, unless the local map still has its element. */
   synchronized void over(OpaqueKey key) {
     boolean isHere =
         NftEntry.keyType(key).equals(Optional.of(shape.key()))
@@ -321,19 +367,22 @@ final class FollowedMap {
     }
   }
 
-  /** Whether an element was there when it was last looked for, or is leaving the cluster. */
+  /**
+   * Returns whether the element was present and current at the last check, or its deletion is still
+   * being replicated.
+   */
   synchronized boolean has(Bytes key) {
     int index = known.find(key);
     return index >= 0 && !known.is(index, OUTDATED) || reporter.isDeleting(record(key));
   }
 
-  /** Whether nothing is known of an element but that its time was over. */
+  /** Returns whether the element is not cached, or its cached expiry has passed. */
   synchronized boolean isUnknown(Bytes key) {
     int index = known.find(key);
     return index < 0 || known.end(index) <= now();
   }
 
-  /** How many elements it had at the last look. */
+  /** Returns the number of elements at the last scan, including permanent elements. */
   synchronized int size() {
     return known.size() + configured;
   }

@@ -23,14 +23,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which maps are there, and which are missing. Losing a map loses nothing in the cluster: somebody
- * loads the rules anew, and the elements are written back. Of one session; {@link #look} and {@link
- * #missed} are for its thread, all else for any.
+ * Discovers which configured nftables maps exist, and keeps a tracker for each. The records of a
+ * map that disappears stay in the cluster, and are written back when the rules are reloaded.
+ *
+ * <p>One instance belongs to one poller. Only the poller thread calls {@link #look}.
  */
 final class FollowedMaps {
   /**
-   * Of so many parts of the time one is spent with looking which maps there are: some hosts have a
-   * set for each of thousands of backends.
+   * The pause between map discoveries is at least this multiple of their CPU time, because some
+   * hosts have thousands of sets.
    */
   private static final int SHARE = 100;
 
@@ -51,7 +52,7 @@ final class FollowedMaps {
   private boolean emptied;
 
   /**
-   * @param anew whether a map was made anew since it was written
+   * @param anew tests whether a map was re-created since ssyncd last wrote to it
    */
   FollowedMaps(
       NftConfig config,
@@ -66,17 +67,17 @@ final class FollowedMaps {
     this.clock = clock;
   }
 
-  /** The names of those that were there at the last look, in order. */
+  /** Returns the sorted names of the maps that the last discovery found. */
   Set<String> names() {
     return present.keySet();
   }
 
-  /** The maps that were there at the last look. */
+  /** Returns the trackers of the maps that the last discovery found. */
   Collection<FollowedMap> all() {
     return present.values();
   }
 
-  /** The map of that name; null if it is not followed. */
+  /** Returns the tracker of the named map, or null if the map is not tracked. */
   @Nullable FollowedMap get(String name) {
     return present.get(name);
   }
@@ -89,17 +90,22 @@ final class FollowedMaps {
         && followed.has(key);
   }
 
-  /** Rules may have changed: the next look is a true one. From any thread. */
+  /**
+   * Brings the next discovery of maps forward, because the ruleset may have changed. May be called
+   * from any thread.
+   */
   void missed() {
     stale = true;
   }
 
-  /** For how long there is nothing to look for. */
   long idle(long now) {
     return (stale ? dueIfStaleAt : dueAt) - now;
   }
 
-  /** Looks which maps there are, once in an interval; whether it did. */
+  /**
+   * Lists the kernel's maps and updates the trackers if a discovery is due. Returns whether a
+   * discovery ran.
+   */
   boolean look(NftMaps maps, long now) throws IOException {
     if (idle(now) > 0) {
       return false;
@@ -156,7 +162,7 @@ final class FollowedMaps {
     }
   }
 
-  /** Whether a map was made anew, since the last call, of which the cluster has elements. */
+  /** Returns whether a map with replicated elements was re-created since the last call. */
   boolean emptied() {
     boolean was = emptied;
     emptied = false;

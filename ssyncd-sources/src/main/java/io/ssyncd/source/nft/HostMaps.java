@@ -10,24 +10,25 @@ public final class HostMaps {
   private HostMaps() {}
 
   /**
-   * Those of the network namespace that this thread is in.
+   * Opens the maps in the calling thread's network namespace.
    *
-   * @throws IOException if this process may not read them, or the kernel has none
+   * @throws IOException if this process lacks permission, or the kernel has no nftables support
    */
   public static NftMaps open() throws IOException {
     return WITHOUT_NETLINK.isEmpty() ? new NetlinkMaps() : new ProgramMaps();
   }
 
   /**
-   * Why the kernel is not asked itself, but through the nft program, at ten times the cost; empty
-   * if it is.
+   * Returns why netlink is unavailable, or empty if netlink works. Without netlink, ssyncd runs the
+   * nft program at ten times the CPU cost.
    */
   public static Optional<String> withoutNetlink() {
     return WITHOUT_NETLINK;
   }
 
   /**
-   * What calls the kernel is unpacked to a directory for temporary files, and loaded from there.
+   * Loads the native library for netlink calls, and returns the error if that fails. The library is
+   * first unpacked into the temporary directory.
    */
   private static Optional<String> tryNetlink() {
     try {

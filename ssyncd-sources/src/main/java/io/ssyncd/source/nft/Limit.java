@@ -6,22 +6,22 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What an element may carry beside its data: a limit, a quota, a number of connections. Then it is
- * no session, and a copy without it would let a rule drop all that the client sends.
+ * Detects a rate limit, quota or connection limit on an nftables element. Such elements are not
+ * replicated, because a copy without its limit could make a rule drop all of the client's packets.
  */
 final class Limit {
   private static final int NAME = 1;
 
-  /** These count, begin anew in a copy, and decide nothing. */
+  /** Expressions that only collect statistics. A replicated element can safely lose their state. */
   private static final Set<String> HARMLESS = Set.of("counter", "last");
 
-  /** As nft calls them, and as the kernel does. */
+  /** Maps keywords of the nft program to the kernel's expression names. */
   private static final Map<String, String> WORDS =
       Map.of("limit", "limit", "quota", "quota", "ct", "connlimit");
 
   private Limit() {}
 
-  /** The one in a list of the kernel's expressions. */
+  /** Returns the name of the first limit in a netlink list of expressions, if any. */
   static Optional<String> of(Attributes list) {
     Optional<String> limit = Optional.empty();
     while (list.next()) {
@@ -30,12 +30,14 @@ final class Limit {
     return limit;
   }
 
-  /** An expression of the kernel's, if it is one. */
+  /**
+   * Returns the name of a netlink expression, or empty if the expression only collects statistics.
+   */
   static Optional<String> ofOne(Attributes expression) {
     return Optional.of(expression.text(NAME)).filter(name -> !HARMLESS.contains(name));
   }
 
-  /** The one among these words of nft. */
+  /** Returns the kernel's name for the first limit among the words of nft output, if any. */
   static Optional<String> of(Collection<String> words) {
     return words.stream().filter(WORDS::containsKey).map(WORDS::get).findFirst();
   }

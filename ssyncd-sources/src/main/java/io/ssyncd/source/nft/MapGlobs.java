@@ -6,14 +6,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * A choice of names: {@code *} stands for any characters, slashes included, which names of sets
- * have, and {@code ?} for one.
+ * A list of glob patterns for map names. {@code *} matches any characters, including the slashes
+ * that set names may contain, and {@code ?} matches one character.
  */
 public final class MapGlobs {
   private final List<String> globs;
   private final Pattern pattern;
 
-  /** Names that one of these fits. */
+  /** Creates a matcher for the given glob patterns. */
   public MapGlobs(List<String> globs) {
     this.globs = List.copyOf(globs);
     this.pattern =
@@ -27,14 +27,15 @@ public final class MapGlobs {
         .collect(Collectors.joining());
   }
 
-  /** Whether one fits. */
+  /** Returns whether any pattern matches the name. */
   public boolean match(String name) {
     return pattern.matcher(name).matches();
   }
 
   /**
-   * What was meant to be there and is not: names in full, and all globs if none fits anything. A
-   * glob of its own may wait for a farm that comes later.
+   * Returns the patterns to report as missing: literal names that are not in {@code names}, or all
+   * patterns if nothing matches. A single unmatched wildcard is not reported, because its farm may
+   * be created later.
    */
   public List<String> unfit(Set<String> names) {
     boolean none = names.stream().noneMatch(this::match);
@@ -44,7 +45,7 @@ public final class MapGlobs {
         .toList();
   }
 
-  /** As they were written. */
+  /** Returns the patterns as configured, separated by commas. */
   @Override
   public String toString() {
     return String.join(", ", globs);

@@ -8,13 +8,12 @@ import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 
 /**
- * One look at a map. The kernel begins anew for each piece of a listing, so what that costs grows
- * with the square of the elements: 0.2 s of a processor for 100,000, and 4 s for 260,000. To ask
- * for one costs 6 us in any map, so between the listings of a long one those are asked for whose
- * time runs out.
+ * One scan of an nftables map. The kernel restarts its walk for each chunk of a listing, so the CPU
+ * cost is quadratic: 0.2 s for 100,000 elements and 4 s for 260,000. A lookup by key costs 6
+ * microseconds in any map, so expiring elements of a large map are looked up between listings.
  */
 final class MapLook {
-  /** The kernel is asked for so many missing elements at once. */
+  /** The maximum number of elements that are looked up by key in one call. */
   private static final int ASKED = 4_096;
 
   private final FollowedMap map;
@@ -23,11 +22,8 @@ final class MapLook {
   private boolean changed;
 
   /**
-   * Of a map.
-   *
-   * @param behindMs what the clock lost by being set back
-   * @param stopped whether nobody wants to know any more; the look ends with a {@link
-   *     CancellationException} then
+   * @param behindMs the total of the clock's backward steps
+   * @param stopped when true, aborts the scan with a {@link CancellationException}
    */
   MapLook(FollowedMap map, long behindMs, BooleanSupplier stopped) {
     this.map = map;
@@ -36,10 +32,11 @@ final class MapLook {
   }
 
   /**
-   * Lists the elements, and asks for those that are missing: a listing leaves out some that are
-   * there while others expire.
+   * Lists the map, then looks up the missing elements by key, because a listing can omit live
+   * elements while others expire.
    *
-   * @return false if the map has been made anew, and so lost its elements by accident
+   * @return false if the map was removed or re-created, in which case missing elements are not
+   *     deletions
    */
   boolean run(NftMaps from) throws IOException {
     MapShape shape = map.shape();
@@ -53,10 +50,10 @@ final class MapLook {
   }
 
   /**
-   * Asks for the known elements that are in the last three quarters of their life, as far as is
-   * known: the others need not be told anew.
+   * Looks up the cached elements that are in the last three quarters of their lifetime. Newer
+   * elements need no refresh yet.
    *
-   * @return as {@link #run}
+   * @return false if the map was removed or re-created
    */
   boolean review(NftMaps from) throws IOException {
     map.beginReview();
@@ -87,7 +84,6 @@ final class MapLook {
     changed |= map.take(element, behindMs);
   }
 
-  /** Whether anything was told. */
   boolean changed() {
     return changed;
   }

@@ -5,16 +5,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A map's name in its parts: {@code FAMILY TABLE MAP}.
+ * The qualified name of an nftables map: {@code FAMILY TABLE MAP}.
  *
- * @param family its number in netlink messages
+ * @param family the family's number in netlink messages
  */
 record MapName(int family, String table, String map) {
-  /** {@code enum nfproto}: the families that tables can have. */
+  /** The families that an nftables table can have, with their numbers from {@code enum nfproto}. */
   private static final Map<String, Integer> FAMILIES =
       Map.of("inet", 1, "ip", 2, "arp", 3, "netdev", 5, "bridge", 7, "ip6", 10);
 
-  /** Empty if it is no such name. */
+  /**
+   * Parses {@code FAMILY TABLE MAP}. Returns empty if the name is malformed or the family is
+   * unknown.
+   */
   static Optional<MapName> parse(String name) {
     String[] parts = name.split(" ", 3);
     Integer family = FAMILIES.get(parts[0]);
@@ -27,12 +30,12 @@ record MapName(int family, String table, String map) {
     return parse(map.name()).orElseThrow(() -> new NoSuchFileException(map.name()));
   }
 
-  /** Its table alone. */
+  /** Returns this name with an empty map part, which identifies the table. */
   MapName ofTable() {
     return new MapName(family, table, "");
   }
 
-  /** As nft writes it. */
+  /** Returns the name in nft syntax. */
   @Override
   public String toString() {
     String word =

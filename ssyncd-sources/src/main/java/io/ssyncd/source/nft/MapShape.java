@@ -3,17 +3,17 @@ package io.ssyncd.source.nft;
 import java.util.Optional;
 
 /**
- * A map, or a set, as it is declared.
+ * The declared properties of an nftables map or set.
  *
- * @param name {@code FAMILY TABLE MAP}, as nft writes it
- * @param identity differs from that of any map which had the name before: rules that are loaded
- *     anew make another one, and emptying a map does not
- * @param key the type of its keys
- * @param data the type of its data; {@link FieldTypes#NONE} for a set
- * @param timeoutMs of elements that have none of their own; 0 if there is none
- * @param size the most elements that it takes; 0 if that is not declared
- * @param objection why its elements cannot be kept in the cluster; empty if they can
- * @param intervals whether its keys are ranges instead of single values
+ * @param name {@code FAMILY TABLE MAP}, in nft syntax
+ * @param identity changes when the map is re-created, as by a reload of the rules, but not when the
+ *     map is flushed
+ * @param key the key type
+ * @param data the data type; {@link FieldTypes#NONE} for a set
+ * @param timeoutMs the default timeout of elements, or 0 if there is none
+ * @param size the maximum number of elements, or 0 if not declared
+ * @param objection why the map cannot be replicated, or empty if it can
+ * @param intervals whether the keys are ranges instead of single values
  */
 public record MapShape(
     String name,

@@ -2,13 +2,13 @@ package io.ssyncd.source.nft;
 
 import java.io.IOException;
 
-/** Opens the maps of a network namespace, for the thread that calls it. */
+/** Opens access to the nftables maps of a network namespace, for use by the calling thread. */
 @FunctionalInterface
 public interface MapsOpener {
   /**
-   * The maps.
+   * Opens the maps. The caller must close the result.
    *
-   * @throws IOException if they cannot be read; says why
+   * @throws IOException if the maps cannot be read
    */
   NftMaps open() throws IOException;
 }

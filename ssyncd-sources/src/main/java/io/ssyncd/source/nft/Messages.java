@@ -2,21 +2,21 @@ package io.ssyncd.source.nft;
 
 import java.nio.ByteBuffer;
 
-/** Goes through the netlink messages of a piece. */
+/** A cursor over the netlink messages in a buffer. */
 final class Messages {
-  /** Answers a request: with an error, or with 0. */
+  /** {@code NLMSG_ERROR}: a response with an error code, where 0 is an acknowledgement. */
   static final int ERROR = 2;
 
-  /** Ends a listing. */
+  /** {@code NLMSG_DONE}: the end of a dump. */
   static final int DONE = 3;
 
-  /** A listing's piece comes from other rules than the one before. */
+  /** {@code NLM_F_DUMP_INTR}: the ruleset changed during the dump. */
   private static final int INTERRUPTED = 0x10;
 
   private static final int HEAD = 16;
   private static final int FAMILY_HEAD = 4;
 
-  /** An answer repeats the head of its request. */
+  /** An error message has its own header, an error code and a copy of the request's header. */
   private static final int ERROR_HEAD = HEAD + Integer.BYTES + HEAD;
 
   private static final int OFFSET = 2;
@@ -30,7 +30,7 @@ final class Messages {
     this.next = piece.position();
   }
 
-  /** Goes to the next one, if there is one. */
+  /** Advances to the next message, and returns false if there is none. */
   boolean next() {
     at = next;
     if (piece.limit() - at < HEAD) {
@@ -48,33 +48,37 @@ final class Messages {
     return (piece.getShort(at + 6) & INTERRUPTED) != 0;
   }
 
-  /** The number of the request that it answers, or its own. */
+  /** Returns the message's sequence number. A response has the sequence number of its request. */
   int sequence() {
     return piece.getInt(at + 8);
   }
 
-  /** Whose request made the kernel tell of it: a socket's number; 0 if nobody's did. */
+  /**
+   * Returns the port ID of the socket whose request caused this message, or 0 if no request did.
+   */
   int port() {
     return piece.getInt(at + 12);
   }
 
-  /** Whether nothing more follows to its request. */
   boolean last() {
     return type() == ERROR || type() == DONE;
   }
 
-  /** What kept the kernel from doing what was asked; 0 if nothing did. */
+  /** Returns the errno of a failed request, or 0 if the message reports no error. */
   int error() {
     return last() && length() >= HEAD + Integer.BYTES ? -piece.getInt(at + HEAD) : 0;
   }
 
-  /** Where in its request an error is; 0 if that is not told. */
+  /**
+   * Returns the offset in the request of the attribute that caused the error, or 0 if the kernel
+   * gave none.
+   */
   int errorOffset() {
     Attributes more = new Attributes(piece, at + ERROR_HEAD, at + length());
     return more.find(OFFSET) ? more.hostNumber() : 0;
   }
 
-  /** The family of nftables that it is about. */
+  /** Returns the nftables address family of the message. */
   int family() {
     return piece.get(at + HEAD);
   }
@@ -83,7 +87,7 @@ final class Messages {
     return new Attributes(piece, at + HEAD + FAMILY_HEAD, at + length());
   }
 
-  /** Where it begins. */
+  /** Returns the buffer offset of the current message. */
   int position() {
     return at;
   }

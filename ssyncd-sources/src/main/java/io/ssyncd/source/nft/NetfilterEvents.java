@@ -7,12 +7,15 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hears from the kernel, in a thread of its own, that new flows have come and that rules were
- * loaded: a hint to look, for it loses events when there are too many. Flows are those that
- * conntrack knows of, so none where no rule asks for it.
+ * Receives the kernel's notifications of new connections and ruleset changes on a dedicated thread.
+ * The events are only hints to scan, because the kernel drops events under load. Connections are
+ * reported only if a rule enables conntrack.
  */
 public final class NetfilterEvents implements Closeable {
-  /** {@code NFNLGRP_CONNTRACK_NEW} and {@code NFNLGRP_NFTABLES} in nfnetlink.h. */
+  /**
+   * The multicast groups {@code NFNLGRP_CONNTRACK_NEW} and {@code NFNLGRP_NFTABLES} from
+   * nfnetlink.h.
+   */
   private static final int NEW_FLOWS = 1;
 
   private static final int RULES = 7;
@@ -21,26 +24,26 @@ public final class NetfilterEvents implements Closeable {
   private static final int FLOW = 1 << 8;
   private static final int RULES_CHANGED = 10 << 8 | 15;
 
-  /** Some thousand events: a burst that comes while the listener is busy. */
+  /** Holds a burst of several thousand events while the listener is busy. */
   private static final int WAITING_BYTES = 4 * 1024 * 1024;
 
   private static final long GATHER_NANOS = 1_000_000;
 
   /**
-   * What is heard; called by one thread. A listener with enough may rest in a call: what comes
-   * meanwhile waits, and what is too much for that is lost at no cost.
+   * Receives netfilter events on a single thread. A listener may sleep in a callback to limit its
+   * CPU use. Events then queue in the socket, and the kernel drops any overflow.
    */
   public interface Listener {
-    /** A new flow has come, and the rules have seen its first packet. */
+    /** Called for a new connection, after the rules have processed its first packet. */
     void newFlow(Flow flow);
 
-    /** Somebody else than this process has changed rules or maps. */
+    /** Called when another process has changed rules or maps. */
     void rulesChanged();
 
-    /** Some events were lost, of any kind. */
+    /** Called when the kernel has dropped events of any type. */
     void eventsLost();
 
-    /** Nothing is heard (any more), or nothing of flows; called once. */
+    /** Called when all events, or only the conntrack events, are unavailable. */
     void unavailable(String why);
   }
 
@@ -48,14 +51,14 @@ public final class NetfilterEvents implements Closeable {
   private @Nullable Netlink socket;
   private boolean closed;
 
-  /** Begins to hear, of the network namespace that this thread is in. */
+  /** Starts receiving events from the calling thread's network namespace. */
   public NetfilterEvents(Listener listener) {
     this.listener = listener;
     Threads.startDaemon("netfilter-events", this::run);
   }
 
   private void run() {
-    // A thread begins in the namespace of the one that started it.
+    // A new thread inherits the network namespace of the thread that started it.
     try (Netlink opened = new Netlink()) {
       if (!begin(opened)) {
         return;
@@ -63,7 +66,8 @@ public final class NetfilterEvents implements Closeable {
       try {
         join(opened);
         while (isOpen()) {
-          // The first is told at once. Then some may gather: to be woken costs more than to read.
+          // Deliver the first event immediately, then let further events accumulate, because a
+          // wake-up costs more than a read.
           boolean more = hear(opened.awaitEvents());
           LockSupport.parkNanos(GATHER_NANOS);
           while (more && isOpen()) {
@@ -89,7 +93,10 @@ public final class NetfilterEvents implements Closeable {
     }
   }
 
-  /** Whether there was something. */
+  /**
+   * Passes the messages to the listener, and returns whether there were any. Null means that events
+   * were lost.
+   */
   private boolean hear(@Nullable Messages messages) {
     if (messages == null) {
       listener.eventsLost();
@@ -120,7 +127,9 @@ public final class NetfilterEvents implements Closeable {
     socket = null;
   }
 
-  /** Hears nothing more: what is being told is the last. */
+  /**
+   * Stops receiving events. Events that are already being delivered may still reach the listener.
+   */
   @Override
   public synchronized void close() {
     closed = true;

@@ -16,12 +16,12 @@ import jnr.ffi.annotations.Out;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A socket to the kernel's netfilter, of the network namespace that the opening thread is in
- * ({@code man 7 netlink}). Numbers are those of Linux on every architecture but MIPS, PowerPC and
- * SPARC. Not thread-safe.
+ * A netfilter netlink socket in the network namespace of the thread that opens it ({@code man 7
+ * netlink}). The constants are valid on all Linux architectures except MIPS, PowerPC and SPARC. Not
+ * thread-safe.
  */
 final class Netlink implements Closeable {
-  /** How long the kernel may take for an answer. It makes it in the call that asks. */
+  /** The receive timeout. The kernel normally produces a response during the send call itself. */
   static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private static final int AF_NETLINK = 16;
@@ -41,51 +41,63 @@ final class Netlink implements Closeable {
   private static final int MSG_DONTWAIT = 0x40;
   private static final int NLMSG_NOOP = 1;
 
-  /** Of an address, and where the socket's number is in it. */
+  /** The size of {@code struct sockaddr_nl}, and the offset of its port ID. */
   private static final int ADDRESS_BYTES = 12;
 
   private static final int PORT = 4;
 
-  /** The send buffer of a new socket takes three times that. */
+  /**
+   * Requests up to this size need no buffer resize, because the default send buffer is three times
+   * as large.
+   */
   private static final int ALWAYS_SENT = 64 * 1024;
 
-  /** The kernel fills 32 KB at most with one piece of a listing. */
+  /** The size of the receive buffer. The kernel sends at most 32 KB per datagram of a dump. */
   private static final int PIECE_BYTES = 64 * 1024;
 
-  /** The functions of libc that are needed. Public, for jnr-ffi makes a class of it. */
+  /**
+   * The required libc functions. The interface is public because jnr-ffi generates a class that
+   * implements it.
+   */
   public interface LibC {
-    /** {@code man 2 socket}. */
+    /** See {@code man 2 socket}. */
     int socket(int domain, int type, int protocol);
 
-    /** {@code man 2 bind}. */
+    /** See {@code man 2 bind}. */
     int bind(int fd, @In ByteBuffer address, int length);
 
-    /** {@code man 2 getsockname}. */
+    /** See {@code man 2 getsockname}. */
     int getsockname(int fd, @Out ByteBuffer address, ByteBuffer length);
 
-    /** {@code man 2 setsockopt}. */
+    /** See {@code man 2 setsockopt}. */
     int setsockopt(int fd, int level, int name, @In ByteBuffer value, int length);
 
-    /** {@code man 2 send}. */
+    /** See {@code man 2 send}. */
     long send(int fd, @In ByteBuffer bytes, long length, int flags);
 
-    /** {@code man 2 recv}. */
+    /** See {@code man 2 recv}. */
     long recv(int fd, @Out ByteBuffer bytes, long length, int flags);
 
-    /** {@code man 2 close}. */
+    /** See {@code man 2 close}. */
     int close(int fd);
   }
 
   private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
   private static final Runtime RUNTIME = Runtime.getRuntime(LIBC);
 
-  /** The numbers of this process's sockets: the kernel names who changed something by them. */
+  /**
+   * The port IDs of this process's netlink sockets. Change events carry the originator's port ID,
+   * so ssyncd can recognise its own changes.
+   */
   private static final Set<Integer> OURS = ConcurrentHashMap.newKeySet();
 
   private final int fd;
   private final int port;
 
-  /** Memory outside the heap is dear to take and late to come back: it is used again. */
+  /**
+   * The receive buffer. It is reused because direct memory is expensive to allocate and is freed
+   * late.
+   */
   private final ByteBuffer in = direct(PIECE_BYTES);
 
   private int sendBuffer = ALWAYS_SENT;
@@ -113,21 +125,20 @@ final class Netlink implements Closeable {
   }
 
   /**
-   * Does nothing.
+   * Forces class initialisation, which loads the native library.
    *
    * @throws LinkageError if the library that calls libc cannot be loaded
    */
   static void load() {}
 
-  /** Whether a socket of this process has that number. */
   static boolean ours(int port) {
     return OURS.contains(port);
   }
 
   /**
-   * Hears from here on what the kernel tells a group.
+   * Subscribes to a netlink multicast group.
    *
-   * @param most bytes that may wait to be heard
+   * @param most the size of the socket's receive buffer
    */
   void join(int group, int most) throws IOException {
     setBuffer(SO_RCVBUFFORCE, SO_RCVBUF, most);
@@ -163,17 +174,17 @@ final class Netlink implements Closeable {
     LIBC.send(fd, nothing, nothing.remaining(), 0);
   }
 
-  /** Takes a message of an answer. */
+  /** Receives each message of a netlink response. */
   interface Answer {
     void take(Messages message) throws IOException;
   }
 
   /**
-   * Sends requests as one, and shows what is answered until the last one that is to be answered has
-   * its end.
+   * Sends the requests in one datagram, and passes the responses to the handler until the last
+   * expected response is complete.
    *
-   * @param what is named if there is no answer
-   * @param last the number of that request
+   * @param what the subject to name in a timeout error
+   * @param last the sequence number of the last request that gets a response
    */
   void ask(String what, Requests requests, int last, Answer answer) throws IOException {
     send(requests.written());
@@ -183,7 +194,7 @@ final class Netlink implements Closeable {
         piece = receive(what);
       }
     } catch (RuntimeException e) {
-      // A listing that is not read to its end keeps the socket busy.
+      // Read the rest of the dump, because an unfinished dump keeps the socket busy.
       while (!show(piece, requests.first(), last, message -> {})) {
         piece = receive(what);
       }
@@ -191,13 +202,16 @@ final class Netlink implements Closeable {
     }
   }
 
-  /** Whether that was all. What is left of answers to earlier requests is passed over. */
+  /**
+   * Passes the messages of one datagram to the handler, skipping responses to earlier requests.
+   * Returns whether the last response is complete.
+   */
   private static boolean show(ByteBuffer piece, int first, int last, Answer answer)
       throws IOException {
     Messages messages = new Messages(piece);
     boolean over = false;
     while (messages.next()) {
-      // Numbers begin anew after the highest.
+      // Compare by subtraction, because sequence numbers wrap around.
       if (messages.sequence() - first >= 0 && messages.sequence() - last <= 0) {
         over |= messages.last() && messages.sequence() == last;
         answer.take(messages);
@@ -206,7 +220,7 @@ final class Netlink implements Closeable {
     return over;
   }
 
-  /** Sends all of these bytes as one packet, as a transaction has to be. */
+  /** Sends all messages in one datagram, as an nftables transaction requires. */
   private void send(ByteBuffer messages) throws IOException {
     if (messages.remaining() > sendBuffer) {
       setBuffer(SO_SNDBUFFORCE, SO_SNDBUF, messages.remaining());
@@ -220,7 +234,7 @@ final class Netlink implements Closeable {
     check("send", sent);
   }
 
-  /** The next piece of an answer: valid until the next call. */
+  /** Receives the next datagram of a response. The returned buffer is valid until the next call. */
   private ByteBuffer receive(String what) throws IOException {
     pieceMs = calledMs;
     calledMs = System.currentTimeMillis();
@@ -244,20 +258,20 @@ final class Netlink implements Closeable {
   }
 
   /**
-   * When the kernel made the last piece, in wall-clock milliseconds since 1970: not in the call
-   * that fetched it, but in the one before.
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. The
+   * kernel prepares each datagram during the system call before the one that returns it.
    */
   long pieceMs() {
     return pieceMs;
   }
 
-  /** The name of an error's number, and what it means. */
+  /** Returns the symbolic name and the description of an errno value. */
   static String text(int error) {
     Errno name = Errno.valueOf(error);
     return name.name() + " (" + name.description() + ")";
   }
 
-  /** Memory that the kernel can read and write, in the host's order. */
+  /** Allocates a direct buffer in host byte order, for use in system calls. */
   static ByteBuffer direct(int bytes) {
     return ByteBuffer.allocateDirect(bytes).order(ByteOrder.nativeOrder());
   }

@@ -14,7 +14,10 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 import jnr.constants.platform.Errno;
 
-/** Asks the kernel itself, as nft does: by netlink messages ({@code nf_tables_api.c}). */
+/**
+ * Accesses nftables maps directly through netlink messages, as the nft program does (see {@code
+ * nf_tables_api.c}).
+ */
 final class NetlinkMaps implements NftMaps {
   private static final int SUBSYSTEM = 10;
   private static final int GET_TABLE = SUBSYSTEM << 8 | 1;
@@ -33,14 +36,20 @@ final class NetlinkMaps implements NftMaps {
   private static final int GENERATION_ID = 1;
 
   /**
-   * The attribute with elements has a length of 16 bits; one element is far shorter than the rest.
+   * The size at which a message is closed. The element list has a 16-bit length, and the margin
+   * leaves space for one more element.
    */
   private static final int MESSAGE_BYTES = 60_000;
 
-  /** Their answers wait in the socket's buffer, which has room for some hundreds. */
+  /**
+   * Lookups are batched in small groups, because the socket buffer holds only a few hundred
+   * responses.
+   */
   private static final int KEYS_AT_ONCE = 64;
 
-  /** Rules that are loaded again and again, while they are looked at. */
+  /**
+   * The maximum number of attempts to read the map declarations while the ruleset keeps changing.
+   */
   private static final int LOOKS = 20;
 
   private final Netlink socket;
@@ -49,7 +58,8 @@ final class NetlinkMaps implements NftMaps {
   NetlinkMaps() throws IOException {
     this.socket = new Netlink();
     try {
-      Map<MapName, Long> unused = tables(); // or why that is not allowed
+      Map<MapName, Long> unused =
+          tables(); // This first request fails early if the process lacks permission.
     } catch (IOException e) {
       socket.close();
       throw e;
@@ -113,14 +123,14 @@ final class NetlinkMaps implements NftMaps {
     return Optional.of(messages.rules());
   }
 
-  /** Asks for declarations; says whether the rules did not change meanwhile. */
+  /** Queries map declarations, and returns false if the ruleset changed during the query. */
   private interface Look {
     boolean ask(Netlink.Answer found) throws IOException;
   }
 
   /**
-   * The number of a map tells it from others of its table alone. So a look counts that saw the same
-   * tables before and after it.
+   * Runs the query until the table handles are the same before and after it. A map's handle is
+   * unique only within its table, so both handles must come from the same ruleset.
    */
   private List<MapShape> shapes(String what, Look look) throws IOException {
     Map<MapName, Long> before = tables();
@@ -188,7 +198,7 @@ final class NetlinkMaps implements NftMaps {
         last,
         answer -> {
           if (answer.sequence() == out.first()) {
-            // No element is at fault when the transaction as a whole is refused.
+            // An error for the batch header rejects the whole transaction and refers to no element.
             check(map.name(), answer.error());
           } else if (answer.error() != 0) {
             refused.add(refusal(answer));
@@ -224,7 +234,6 @@ final class NetlinkMaps implements NftMaps {
     }
   }
 
-  /** Leaves out what has expired. */
   private void writeLeft(MapShape map, Element element) {
     long leftMs = element.leftMs(map, System.currentTimeMillis());
     if (leftMs >= 0) {
@@ -238,7 +247,7 @@ final class NetlinkMaps implements NftMaps {
         .text(Elements.MAP, map.map());
   }
 
-  /** The numbers of all tables. */
+  /** Returns the kernel's handle of every table. */
   private Map<MapName, Long> tables() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
     out.clear().begin(GET_TABLE, Requests.DUMP, 0, 0).end();
@@ -253,10 +262,10 @@ final class NetlinkMaps implements NftMaps {
   }
 
   /**
-   * Asks for single things.
+   * Sends the pending requests for individual objects.
    *
-   * @param what is named if it cannot be done
-   * @return whether all of them are there
+   * @param what the subject to name in an error
+   * @return whether all requested objects exist
    */
   private boolean ask(String what, Netlink.Answer found) throws IOException {
     boolean[] all = {true};
@@ -277,9 +286,9 @@ final class NetlinkMaps implements NftMaps {
   }
 
   /**
-   * Asks for a listing.
+   * Sends the pending dump request.
    *
-   * @return whether the rules did not change meanwhile
+   * @return false if the ruleset changed during the dump
    */
   private boolean dump(String what, Netlink.Answer each) throws IOException {
     boolean[] whole = {true};

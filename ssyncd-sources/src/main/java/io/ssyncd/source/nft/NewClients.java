@@ -14,15 +14,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells of a new client as soon as conntrack knows its first flow: the elements that it can have
- * are asked for, on a socket of its own, so that nobody waits for a listing. Whoever is known
- * already, and whoever comes while this has had its share of a processor, is seen at the next look.
+ * Replicates a new client as soon as conntrack reports its first connection, by looking up the
+ * client's possible map keys. The lookups use a separate socket, so they never wait for a listing.
+ * Known clients, and clients that arrive while the CPU budget is exhausted, are left to the next
+ * scan.
  */
 final class NewClients implements NetfilterEvents.Listener, Closeable {
-  /** The part of one processor's time that may be spent here, one in so many. */
+  /** Lookups may use one tenth of a CPU on average. */
   static final int SHARE = 10;
 
-  /** So much may be spent at once after a while without flows. */
+  /** The CPU time that lookups may use in a burst after an idle period. */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final Logger log = LoggerFactory.getLogger(NewClients.class);
@@ -39,10 +40,8 @@ final class NewClients implements NetfilterEvents.Listener, Closeable {
   private long lastNanos = System.nanoTime();
 
   /**
-   * Of a session.
-   *
-   * @param look called when all maps should be looked at soon
-   * @param flows counts them
+   * @param look called when all maps should be scanned soon
+   * @param flows the counter of reported connections
    */
   NewClients(
       FollowedMaps followed, MapsOpener opener, HostClock clock, Runnable look, AtomicLong flows) {
@@ -89,7 +88,10 @@ final class NewClients implements NetfilterEvents.Listener, Closeable {
     }
   }
 
-  /** Flows that come meanwhile wait, and what is too much is lost at no cost. */
+  /**
+   * Sleeps if the CPU budget is exhausted. Events queue in the socket meanwhile, and the kernel
+   * drops any overflow.
+   */
   private void rest() {
     long now = System.nanoTime();
     long used = ProcessorTime.nanos();
@@ -124,7 +126,7 @@ final class NewClients implements NetfilterEvents.Listener, Closeable {
     }
   }
 
-  /** Asks for nothing more. */
+  /** Stops further lookups and closes the lookup socket. */
   @Override
   public synchronized void close() {
     closed = true;

@@ -4,14 +4,16 @@ import java.time.Duration;
 import java.util.Map;
 
 /**
- * Which maps are kept in the cluster, and how.
+ * The settings for replicating nftables maps.
  *
- * @param maps globs of {@code FAMILY TABLE MAP}
- * @param interval how often they are looked at, at most
- * @param refreshPercent a busy client is told anew when its end has moved by more of its life
- * @param conntrack whether new flows are heard of, so that new clients are told at once
- * @param backends for globs of maps the set, {@code FAMILY TABLE SET}, of the data that counts
- * @param fromRecent for a map the xt_recent tables whose entries belong there as well
+ * @param maps glob patterns for {@code FAMILY TABLE MAP} that select the maps
+ * @param interval the base interval between scans of a map
+ * @param refreshPercent an active client is replicated again when its expiry has advanced by this
+ *     percentage of its lifetime
+ * @param conntrack whether to use conntrack events to replicate new clients immediately
+ * @param backends for each map pattern, the set ({@code FAMILY TABLE SET}) that lists the valid
+ *     backends
+ * @param fromRecent for each map, the xt_recent tables whose entries are also written to the map
  */
 public record NftConfig(
     MapGlobs maps,
@@ -26,10 +28,11 @@ public record NftConfig(
   }
 
   /**
-   * The tables of a farm of iptables, one for each backend, with its mark in the name.
+   * The xt_recent tables of an iptables farm. There is one table per backend, and its name contains
+   * the backend's mark.
    *
-   * @param tables a glob with {@code *} for the mark's digits: {@code _shop_0x*_sessions}
-   * @param seconds for how long their rules count an entry
+   * @param tables a glob with {@code *} for the mark's digits, such as {@code _shop_0x*_sessions}
+   * @param seconds how long the iptables rules treat an entry as valid
    */
   public record RecentTables(String tables, int seconds) {}
 }

@@ -11,14 +11,14 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * What the cluster keeps of an element. Its record's key is the type of the map's keys, in four
- * bytes, and the element's key; the value is a version, the type of the data, the life, and the
- * data. A record's time is that of the last packet, so a refresh changes nothing else.
+ * The replicated form of an nftables map element. The record's key is the key type (four bytes) and
+ * the element's key. The record's value is a version, the data type, the lifetime and the data. The
+ * record's time is that of the last packet, so a refresh changes nothing else.
  *
  * @param map {@code FAMILY TABLE MAP}
- * @param key its bytes, with marks big-endian, as in {@code data}
- * @param lifeMs how long the element lives after a packet: its own timeout, or the map's
- * @param usedMs when the last packet came, in wall-clock milliseconds since 1970
+ * @param key the element's key; packet marks are big-endian here and in {@code data}
+ * @param lifeMs the lifetime after a packet: the element's own timeout or the map's
+ * @param usedMs the time of the last packet, in wall-clock milliseconds since 1970
  */
 public record NftEntry(
     String map,
@@ -33,14 +33,15 @@ public record NftEntry(
   private static final long SECOND = 1_000;
 
   /**
-   * An element of a map, as it is kept.
+   * Converts a kernel element to its replicated form.
    *
-   * @param element one that expires
-   * @param nowMs when that was seen
+   * @param element an element that has an expiry time
+   * @param nowMs when the element was read
    */
   public static NftEntry of(MapShape map, Element element, long nowMs) {
     long declared = element.timeoutMs() > 0 ? element.timeoutMs() : map.timeoutMs();
-    // A rule may have given it more than its timeout: whole seconds, or each look would differ.
+    // A rule may give an element a lifetime above its timeout. Round that lifetime up to whole
+    // seconds, so that it varies less between scans.
     long left = (element.endMs() - nowMs + SECOND - 1) / SECOND * SECOND;
     long life = element.endMs() - nowMs <= declared ? declared : left;
     return new NftEntry(
@@ -54,9 +55,9 @@ public record NftEntry(
   }
 
   /**
-   * The entry behind a record.
+   * Decodes a replicated record.
    *
-   * @return empty if it is of another kind, or of a later version than this one
+   * @return empty if the record is of another kind or has an unknown format version or type
    */
   public static Optional<NftEntry> of(SessionRecord kept) {
     if (!(kept instanceof OpaqueRecord record)
@@ -82,27 +83,33 @@ public record NftEntry(
                 record.usedMs()));
   }
 
-  /** The type of an element's key; empty if this release does not know it. */
+  /**
+   * Returns the nftables key type that is encoded in a record key, or empty if this release does
+   * not know the type.
+   */
   public static Optional<FieldTypes> keyType(SessionKey key) {
     return key instanceof OpaqueKey its && its.key().length() > Integer.BYTES
         ? FieldTypes.of(ByteBuffer.wrap(its.key().toArray()).getInt())
         : Optional.empty();
   }
 
-  /** The bytes of an element's key, with marks big-endian. */
+  /**
+   * Returns the element's key bytes from a record key, without the type prefix. Packet marks are
+   * big-endian.
+   */
   public static Bytes registers(OpaqueKey key) {
     byte[] all = key.key().toArray();
     return Bytes.of(all, Integer.BYTES, all.length - Integer.BYTES);
   }
 
-  /** The key of the record of an element. */
+  /** Returns the record key for an element of the named map. */
   public static OpaqueKey key(String map, FieldTypes type, Bytes key) {
     ByteBuffer bytes = ByteBuffer.allocate(Integer.BYTES + key.length()).putInt(type.code());
     key.writeTo(bytes);
     return new OpaqueKey(new Scope(Kind.NFT, map), Bytes.of(bytes.array()));
   }
 
-  /** As the cluster keeps it. */
+  /** Encodes this entry as a replicated record. */
   public OpaqueRecord toRecord() {
     ByteBuffer value = ByteBuffer.allocate(HEAD + data.length());
     value.put(VERSION).putInt(dataType.code()).putLong(lifeMs);
@@ -110,12 +117,15 @@ public record NftEntry(
     return new OpaqueRecord(key(map, keyType, key), usedMs, Bytes.of(value.array()));
   }
 
-  /** When it expires. */
+  /** Returns the expiry time, in milliseconds since 1970. */
   public long endMs() {
     return usedMs + lifeMs;
   }
 
-  /** As a map of this shape is to have it; its types are the entry's. */
+  /**
+   * Converts this entry to a kernel element for the given map, which must have the same key and
+   * data types.
+   */
   public Element element(MapShape here) {
     return new Element(
         keyType.swapMarks(key),

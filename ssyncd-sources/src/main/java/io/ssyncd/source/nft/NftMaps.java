@@ -10,47 +10,47 @@ import java.util.OptionalLong;
 import java.util.function.Consumer;
 
 /**
- * The nftables maps of this network namespace. Not thread-safe. A map that is not there (any more)
- * is a {@link java.nio.file.NoSuchFileException}.
+ * Reads and writes the nftables maps of one network namespace. An operation on a missing map throws
+ * {@link java.nio.file.NoSuchFileException}. Not thread-safe.
  */
 public interface NftMaps extends Closeable {
-  /** All maps and sets that have a name, of all families and tables. */
+  /** Returns all named maps and sets of all families and tables. */
   List<MapShape> all() throws IOException;
 
-  /** The map of that name; empty if there is none. */
+  /** Returns the named map, or empty if it does not exist. */
   Optional<MapShape> find(String name) throws IOException;
 
   /**
-   * Shows the elements of a map. One that is missing need not be gone, and one may be shown twice:
-   * the kernel begins anew for each piece, and elements expire meanwhile. Ask for it by {@link
-   * #get}. Elements that limit a client are no sessions, and are not shown.
+   * Passes the elements of a map to the consumer. The kernel restarts its walk for each chunk while
+   * elements expire, so a listing can omit or repeat elements. Use {@link #get} to confirm that an
+   * element is absent. Elements with a rate limit or quota are skipped.
    */
   void list(MapShape map, Consumer<Element> each) throws IOException;
 
-  /** Those elements of these keys that are there. */
+  /** Looks up the given keys and returns the elements that exist. */
   List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException;
 
   /**
-   * Deletes and adds in one transaction: all of it happens, or nothing. An element that is there is
-   * to be deleted and added: older kernels ignore another time, and refuse other data. What has
-   * expired is not added, and nothing gets more time than its timeout.
+   * Deletes and adds elements in one atomic transaction. To update an element, delete and add it,
+   * because older kernels ignore a new expiry and reject different data. Expired elements are not
+   * added, and lifetimes are capped at the timeout.
    *
-   * @return what was refused, of some thousand elements the first one; empty if all is in place
+   * @return the kernel's rejections, at most one per few thousand elements; empty on success
    */
   List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException;
 
   /**
-   * Returns a number that changes with every transaction in this network namespace, but not when
-   * packets change elements; empty if it is not available.
+   * Returns a number that changes with every nftables transaction in this network namespace, but
+   * not when packets change elements. Empty if the number is unavailable.
    */
   default OptionalLong generation() throws IOException {
     return OptionalLong.empty();
   }
 
   /**
-   * Reads what the active rules of a table do. The result may be inconsistent if the rules change
-   * meanwhile.
+   * Returns a summary of a table's active rules. The result may be inconsistent if the rules change
+   * during the call.
    *
    * @param table {@code FAMILY TABLE}
    * @return empty if this implementation cannot read rules
@@ -59,7 +59,7 @@ public interface NftMaps extends Closeable {
     return Optional.empty();
   }
 
-  /** Lets go of the kernel; nothing there changes. */
+  /** Releases the connection to the kernel. The maps are not changed. */
   @Override
   void close();
 }

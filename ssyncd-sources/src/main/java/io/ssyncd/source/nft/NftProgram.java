@@ -14,53 +14,53 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs the nft program, each time anew. One that everybody on this host can change is not run, see
- * {@link ProgramFile}; one that takes too long is killed.
+ * Runs the nft program, with one process per call. Refuses a world-writable program (see {@link
+ * ProgramFile}), and kills a process that times out.
  */
 final class NftProgram {
-  /** It takes some seconds for 100,000 elements. */
+  /** The time limit for one run of nft, which needs several seconds for 100,000 elements. */
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  /** Of its complaints. */
   private static final int MOST = 1_000;
 
   private final List<String> enter;
   private final Path program;
 
   /**
-   * How it is run.
-   *
-   * @param enter words before the program, which take it to another network namespace; mostly none
+   * @param enter a command prefix that runs nft in another network namespace; usually empty
    */
   NftProgram(List<String> enter, Path program) {
     this.enter = List.copyOf(enter);
     this.program = program;
   }
 
-  /** Takes lines as they come. */
+  /** Receives the output of nft line by line. */
   interface Lines {
     void take(String line) throws IOException;
   }
 
   /**
-   * Has it print something.
+   * Runs nft with the given arguments and passes its output to the consumer.
    *
-   * @return its complaints; none if all is well
+   * @return nft's error lines; empty on success
    */
   List<String> print(List<String> words, Lines output) throws IOException {
     return run(words, "", output);
   }
 
   /**
-   * Has it do what a text says, as one transaction.
+   * Runs an nft script as one transaction.
    *
-   * @return its complaints; none if all is well
+   * @return nft's error lines; empty on success
    */
   List<String> apply(String text) throws IOException {
     return run(List.of("-f", "-"), text, line -> {});
   }
 
-  /** As {@link #apply}, but nothing is done. */
+  /**
+   * Checks an nft script with {@code nft -c}, without changing anything, and returns the error
+   * lines.
+   */
   List<String> check(String text) throws IOException {
     return run(List.of("-c", "-f", "-"), text, line -> {});
   }
@@ -91,7 +91,10 @@ final class NftProgram {
     }
   }
 
-  /** It reads its input to the end before it says anything, and its complaints come last. */
+  /**
+   * Writes the input, reads the output and then returns the error lines. This order cannot
+   * deadlock, because nft reads all input before printing and prints errors last.
+   */
   private static List<String> converse(Process process, String input, Lines output)
       throws IOException {
     try (BufferedReader out = process.inputReader(StandardCharsets.UTF_8);
@@ -104,7 +107,7 @@ final class NftProgram {
       }
       List<String> complaints = new ArrayList<>();
       for (String each = errors.readLine(); each != null; each = errors.readLine()) {
-        // It repeats what it complains about.
+        // Skip the lines in which nft echoes the offending input.
         if (complaints.isEmpty() || each.contains("Error: ") && complaints.size() < MOST) {
           complaints.add(each);
         }

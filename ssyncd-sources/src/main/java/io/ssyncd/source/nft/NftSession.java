@@ -21,14 +21,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The source between a start and a stop: a thread that looks at the maps when they are due. */
+/**
+ * The thread that scans the nftables maps when they are due. One instance runs from a start of the
+ * source until its stop.
+ */
 final class NftSession implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * Of one processor's time, for all maps: half of it for one. A map of 100,000 elements is read
-   * each 10 s then; the kernel begins anew for each piece of a listing, so its cost grows with the
-   * square. New clients do not wait for it.
+   * The share of one CPU for scanning all maps. A single map may use half, so a map of 100,000
+   * elements is scanned every 10 s. New clients are detected through conntrack and do not wait for
+   * a scan.
    */
   private static final double MAX_SHARE = 0.04;
 
@@ -77,20 +80,26 @@ final class NftSession implements Runnable {
     this.schedule = new PollSchedule(config.interval(), MAX_SHARE);
   }
 
-  /** Reports nothing more, from the return of this call on; the thread ends soon. */
+  /**
+   * Stops the poller. No change is reported after this method returns, and the thread exits soon
+   * afterwards.
+   */
   void stop() {
     stopped = true;
     reporter.silence();
     wake.release();
   }
 
-  /** Everything is to be looked at once more. */
+  /** Requests a comparison of all elements with the replicated state. */
   void resync() {
     resyncWanted = true;
     wake.release();
   }
 
-  /** There may be news anywhere, or other rules. From any thread. */
+  /**
+   * Requests an early scan, because elements or rules may have changed. May be called from any
+   * thread.
+   */
   void hint() {
     if (!hinted) {
       hinted = true;
@@ -98,7 +107,10 @@ final class NftSession implements Runnable {
     }
   }
 
-  /** How often the dearest map is read. From any thread. */
+  /**
+   * Returns the CPU cost and scan interval of the map that is most expensive to scan. May be called
+   * from any thread.
+   */
   PollSchedule.Pace pace() {
     return pace;
   }
@@ -147,7 +159,10 @@ final class NftSession implements Runnable {
     return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(followed.names(), now, most));
   }
 
-  /** Neither a bug in one round nor a kernel that does not answer may end the ingest. */
+  /**
+   * Polls once and catches all failures, so that neither a bug nor an unresponsive kernel ends the
+   * thread.
+   */
   private void guardedRound() {
     try {
       if (resyncWanted) {
@@ -217,9 +232,9 @@ final class NftSession implements Runnable {
   }
 
   /**
-   * Looks at a map.
+   * Scans one map.
    *
-   * @param listing at the whole of it, not only at those whose time runs out
+   * @param listing true to list the whole map, false to look up only the elements that expire soon
    */
   private void look(FollowedMap map, boolean listing) throws IOException {
     String name = map.shape().name();
@@ -245,7 +260,7 @@ final class NftSession implements Runnable {
       followed.missed();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
-      letGo(); // Nobody knows what the socket says next.
+      letGo(); // The socket was closed because unread responses may remain in it after an error.
       schedule.skip(name, System.nanoTime());
       if (health.warn(
           WarningCatalogue.TABLE_UNREADABLE.code(),
@@ -259,7 +274,10 @@ final class NftSession implements Runnable {
     }
   }
 
-  /** What a program that asks in our place takes of a processor is not told. */
+  /**
+   * Returns the clock for measuring a scan's cost: the thread's CPU time, or elapsed time if the
+   * nft program does the work, because its CPU time is unavailable.
+   */
   private static long spentNanos(NftMaps from) {
     return from instanceof ProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
   }

@@ -23,20 +23,23 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports what happens in this host's nftables maps, by looking at them again and again: the kernel
- * tells nobody of what packets do there. Conntrack tells of new clients, see {@link NewClients}.
+ * Polls this host's nftables maps and reports their changes, because the kernel sends no events
+ * when packets change a map. New clients are detected sooner through conntrack; see {@link
+ * NewClients}.
  *
- * <p>An element that a listing misses may be there all the same, so it is asked for: only if the
- * kernel does not have it, in a map that is still the same one, was it taken out, or its time is
- * over, and its record goes. A map that is gone, or was made anew, lost its elements by accident:
- * nothing is deleted, and the node is asked to write them back, at most once in {@link
- * WriteBack#PAUSE}. Elements without an end are configuration, and left alone.
+ * <p>A listing can omit live elements, so a record is deleted only if a lookup by key also fails
+ * and the map was not re-created. If a map disappears or is re-created, nothing is deleted.
+ * Instead, the source requests that the elements be written back, at most once per {@link
+ * WriteBack#PAUSE}. Elements without an expiry are configuration and are ignored.
  */
 public final class NftSource implements SessionSource {
-  /** The one feed of all maps. */
+  /** The single feed that covers all nftables maps. */
   public static final Feed FEED = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
-  /** A map that is read less often: who was taken out, and whom conntrack missed, waits so long. */
+  /**
+   * A longer scan interval raises a warning, because deletions and clients that conntrack missed
+   * are replicated only by a scan.
+   */
   private static final Duration SLOW = Duration.ofMinutes(5);
 
   private final NftConfig config;
@@ -51,34 +54,34 @@ public final class NftSource implements SessionSource {
   private volatile @Nullable NftSession session;
   private volatile boolean standby;
 
-  /** Of the maps of this host. */
+  /** Creates a source for this host's maps. */
   public NftSource(NftConfig config) {
     this(config, HostMaps::open);
   }
 
   /**
-   * Of other maps.
+   * Creates a source for the maps that {@code opener} provides.
    *
-   * @param opener called by a thread of the source's own
+   * @param opener called on the source's own threads
    */
   public NftSource(NftConfig config, MapsOpener opener) {
     this(config, opener, map -> false);
   }
 
   /**
-   * Of maps that are written as well.
+   * Creates a source for maps that a sink also writes.
    *
-   * @param anew whether a map was made anew since it was written: any thread may ask
+   * @param anew tests whether a map was re-created since the last write; must be thread-safe
    */
   public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> anew) {
     this(config, opener, anew, key -> null);
   }
 
   /**
-   * The same, for a sink that remembers what it wrote.
+   * Creates a source for maps whose sink remembers the records it wrote.
    *
-   * @param written the record that the sink last put in place for a key, or null; any thread may
-   *     ask
+   * @param written returns the record that the sink last wrote for a key, or null; must be
+   *     thread-safe
    */
   public NftSource(
       NftConfig config,
@@ -110,7 +113,10 @@ public final class NftSource implements SessionSource {
     return true;
   }
 
-  /** The counters and warnings of the source describe ingesting, so standby mode has its own. */
+  /**
+   * Starts polling in standby mode. That mode uses separate counters and warnings, because the
+   * source's status describes only the leader's work.
+   */
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
     Intake packets =
@@ -152,11 +158,11 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Whether this source speaks, and an element was there when it last looked at this very map. If
-   * the kernel does not have it any more somebody took it out, and a write must not put it back.
-   * Thread-safe.
+   * Returns whether this source is ingesting and saw the element in its last scan of the same map
+   * instance. If the kernel now lacks such an element, the element was deleted on purpose and must
+   * not be written back. Thread-safe.
    *
-   * @param key as the kernel has it
+   * @param key the key in the kernel's byte layout
    */
   public boolean has(MapShape map, Bytes key) {
     NftSession current = session;
@@ -165,7 +171,7 @@ public final class NftSource implements SessionSource {
 
   @Override
   public SourceStatus status() {
-    // A stopped source does not look: what was wrong when it last did may be over.
+    // Hide the warnings while the source is not ingesting, because they may be out of date.
     boolean stopped = session == null || standby;
     return new SourceStatus(
         stopped ? reach.isThere() : health.connected(),
@@ -174,7 +180,7 @@ public final class NftSource implements SessionSource {
         stopped ? List.of() : health.warnings());
   }
 
-  /** What the looks are like now. Never blocks. */
+  /** Returns the current scan metrics. Never blocks. */
   public List<Figure> figures() {
     NftSession current = session;
     PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.pace();

@@ -11,17 +11,20 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Takes records out of the cluster whose time is over and that the kernel does not hold: their
- * element expired while nobody looked, or was never written, for it was too late. Of one session;
- * not thread-safe.
+ * Deletes expired nftables records that are not in the local kernel. Such elements expired while no
+ * member was scanning, or had expired before they could be written. One instance belongs to one
+ * poller. Not thread-safe.
  */
 final class OutlivedRecords {
-  /** What another member's clock calls over may still count. */
+  /** How long a record is kept after its expiry, to allow for clock differences between members. */
   static final long GRACE_MS = 10_000;
 
   private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** Of so many parts of the time one is spent with looking: 100,000 records take some 20 ms. */
+  /**
+   * The pause between sweeps is at least this multiple of a sweep's CPU time, which is about 20 ms
+   * per 100,000 records.
+   */
   private static final int SHARE = 200;
 
   private final FollowedMaps followed;
@@ -36,7 +39,6 @@ final class OutlivedRecords {
     this.clock = clock;
   }
 
-  /** Looks at all records, once in a while. */
   void tick(long now) {
     if (ticked && now - dueAt < 0) {
       return;
@@ -55,7 +57,8 @@ final class OutlivedRecords {
   private void look(Scope scope, long nowMs) {
     FollowedMap map = followed.get(scope.name());
     if (map != null && !map.isKnown()) {
-      return; // Its elements may all have come since.
+      return; // Wait for the map's first scan, because the kernel may have newer versions of these
+      // elements.
     }
     for (SessionRecord record : reporter.table().records(scope)) {
       if (reporter.isDropped() || reporter.isSilent()) {
@@ -71,7 +74,10 @@ final class OutlivedRecords {
     }
   }
 
-  /** Never just after the clock was set forward: its client may have come a moment before. */
+  /**
+   * Returns whether a record has expired. Returns false shortly after a forward clock step, which
+   * can make an active client's record look expired.
+   */
   private boolean isOver(SessionRecord record, long nowMs) {
     if (record.usedMs() + GRACE_MS >= nowMs) {
       return false;

@@ -13,19 +13,22 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Has the nft program ask the kernel, where this process cannot: in its text, for its JSON has
- * whole seconds. It takes ten times the processor time.
+ * Accesses nftables maps by running the nft program, as a fallback when netlink is unavailable.
+ * This costs ten times the CPU. The text output is parsed, because nft's JSON output has only whole
+ * seconds.
  */
 final class ProgramMaps implements NftMaps {
   private static final Path PROGRAM = Path.of("/usr/sbin/nft");
 
-  /** Names of protocols would depend on the host's files. */
+  /** Makes nft print protocols as numbers, because their names depend on {@code /etc/protocols}. */
   private static final String NUMBERS = "-p";
 
-  /** Of the keys that are asked for with one run. */
+  /** The maximum number of keys that one run of nft looks up. */
   private static final int KEYS_AT_ONCE = 500;
 
-  /** What is there may expire before it is shown. */
+  /**
+   * A lookup is retried, because an element may expire between the existence check and the read.
+   */
   private static final int LOOKS = 10;
 
   private final NftProgram nft;
@@ -34,7 +37,9 @@ final class ProgramMaps implements NftMaps {
     this(List.of());
   }
 
-  /** Those of the network namespace that these words take a program to. */
+  /**
+   * @param enter a command prefix that runs nft in another network namespace
+   */
   ProgramMaps(List<String> enter) {
     this.nft = new NftProgram(enter, PROGRAM);
   }
@@ -87,13 +92,16 @@ final class ProgramMaps implements NftMaps {
     return found;
   }
 
-  /** It shows none if one is missing, so that is tried first. */
+  /**
+   * Looks up the keys. {@code nft get element} prints nothing if any key is missing, so a dry-run
+   * deletion first finds the missing keys.
+   */
   private void get(MapShape map, List<Bytes> keys, List<Element> found) throws IOException {
     ElementText text = new ElementText(map);
     for (int look = 0; look < LOOKS; look++) {
       Script script = new Script();
       for (Bytes key : keys) {
-        // One command each, or one alone would be named.
+        // Use one command per key, because nft reports only one missing key per command.
         script.end();
         script.add("delete element " + map.name(), key, text.key(key));
       }
@@ -112,7 +120,7 @@ final class ProgramMaps implements NftMaps {
         found.addAll(some);
         return;
       } catch (NoSuchFileException e) {
-        // One has expired meanwhile.
+        // An element expired after the existence check, so retry.
       }
     }
     throw new IOException(
@@ -165,6 +173,6 @@ final class ProgramMaps implements NftMaps {
 
   @Override
   public void close() {
-    // Nothing is open between two runs.
+    // No resources are held between runs of nft.
   }
 }

@@ -8,9 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether the kernel's maps are in reach though nobody collects from them: on a follower as well an
- * operator wants to know. It is looked up by a thread of its own, now and then, while somebody
- * asks. Thread-safe.
+ * Checks whether the nftables maps are readable while the source is not ingesting, for the status
+ * of a follower. The check runs on a background thread when the cached result is old. Thread-safe.
  */
 final class Reach {
   private static final long KEPT_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -20,14 +19,16 @@ final class Reach {
   private final AtomicBoolean looking = new AtomicBoolean();
   private volatile long dueAt = System.nanoTime();
 
-  /** Until something else is known. */
+  /** Assumed to be true until the first probe completes. */
   private volatile boolean there = true;
 
   Reach(MapsOpener opener) {
     this.opener = opener;
   }
 
-  /** What was found last. Never blocks. */
+  /**
+   * Returns the cached result, and starts a background probe if the result is old. Never blocks.
+   */
   boolean isThere() {
     if (System.nanoTime() - dueAt >= 0 && looking.compareAndSet(false, true)) {
       Threads.startDaemon("nft-reach", this::look);

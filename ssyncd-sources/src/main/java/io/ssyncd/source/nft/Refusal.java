@@ -4,21 +4,25 @@ import io.ssyncd.session.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the kernel said no to: with it nothing of the same write was done.
+ * An error with which the kernel rejected an nftables write. No part of that transaction was
+ * applied.
  *
- * @param key the first element that it named; null if it named none
- * @param why what it said
+ * @param key the first element that the kernel rejected, or null if the error names no element
+ * @param why the type of error
  */
 public record Refusal(@Nullable Bytes key, Why why) {
-  /** The kernel's errors, as far as they are to be told apart. */
+  /** The kernel errors that callers need to distinguish. */
   public enum Why {
-    /** An element to delete is not there (any more) ({@code ENOENT}). */
+    /** An element to delete does not exist ({@code ENOENT}). */
     GONE,
-    /** An element of that key is there, whatever its data ({@code EEXIST}). */
+    /** An element with the same key already exists ({@code EEXIST}). */
     THERE,
-    /** The map takes no more; who has expired counts for a moment ({@code ENFILE}). */
+    /**
+     * The map is full ({@code ENFILE}). Expired elements still count until the kernel collects
+     * them.
+     */
     FULL,
-    /** Anything else. */
+    /** Any other error. */
     OTHER
   }
 }

@@ -6,11 +6,11 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Netlink messages with their attributes, one behind the other. Heads are in the host's order,
- * numbers of netfilter are big-endian.
+ * Builds a sequence of netlink request messages in one buffer. Headers use host byte order, and
+ * netfilter numbers are big-endian.
  */
 final class Requests {
-  /** Each message is a request. */
+  /** The flag {@code NLM_F_REQUEST}, which is set on every message. */
   private static final int REQUEST = 0x1;
 
   static final int ACK = 0x4;
@@ -22,7 +22,7 @@ final class Requests {
   private static final int HEADS = 64;
   private static final int FIRST_BYTES = 64 * 1024;
 
-  /** Of a buffer that is kept for the next request. */
+  /** A larger buffer is discarded instead of being reused for the next request. */
   private static final int KEPT_BYTES = 1024 * 1024;
 
   private ByteBuffer out = Netlink.direct(FIRST_BYTES);
@@ -30,7 +30,7 @@ final class Requests {
   private int sequence;
   private int first = 1;
 
-  /** Forgets what was written, but for the numbers of messages. */
+  /** Discards the buffered messages. Sequence numbers continue to increase. */
   Requests clear() {
     if (out.capacity() > KEPT_BYTES) {
       out = Netlink.direct(FIRST_BYTES);
@@ -41,9 +41,9 @@ final class Requests {
   }
 
   /**
-   * Begins a message.
+   * Starts a new message.
    *
-   * @param resource 0, or the subsystem whose batch it begins or ends
+   * @param resource the netfilter subsystem for a batch begin or end message, otherwise 0
    */
   Requests begin(int type, int flags, int family, int resource) {
     room(HEADS);
@@ -54,30 +54,28 @@ final class Requests {
     return this;
   }
 
-  /** Ends it. */
+  /** Completes the current message by writing its length into its header. */
   Requests end() {
     out.putInt(message, length());
     return this;
   }
 
-  /** Has the kernel answer the message, whatever comes of it. */
+  /** Sets {@code NLM_F_ACK} on the current message, so that the kernel also responds on success. */
   Requests acknowledge() {
     int flags = message + Integer.BYTES + Short.BYTES;
     out.putShort(flags, (short) (out.getShort(flags) | ACK));
     return this;
   }
 
-  /** The number of the first message. */
   int first() {
     return first;
   }
 
-  /** The number of the last message. */
   int last() {
     return sequence;
   }
 
-  /** How long the message is, so far. */
+  /** Returns the number of bytes written to the current message so far. */
   int length() {
     return out.position() - message;
   }
@@ -99,7 +97,7 @@ final class Requests {
     return this;
   }
 
-  /** Begins an attribute that holds others; the result is for {@link #close}. */
+  /** Starts a nested attribute and returns its offset, to be passed to {@link #close}. */
   int open(int type) {
     int at = out.position();
     head(type | NESTED, 0);
@@ -111,7 +109,7 @@ final class Requests {
     return this;
   }
 
-  /** All that was written. */
+  /** Returns a view of all buffered messages, ready to be sent. */
   ByteBuffer written() {
     return out.duplicate().order(ByteOrder.nativeOrder()).flip();
   }

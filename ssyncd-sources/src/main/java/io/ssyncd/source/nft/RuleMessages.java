@@ -17,10 +17,12 @@ import org.jspecify.annotations.Nullable;
  * select a chain or a backend. The numbers are those of the attribute enums in {@code nf_tables.h}.
  */
 final class RuleMessages {
-  /** The attribute with the table's name, in messages about tables, chains and rules alike. */
+  /**
+   * The attribute that holds the table's name. Table, chain and rule messages all use this number.
+   */
   static final int TABLE = 1;
 
-  /** The nft program gives this prefix to a map that is written out in a rule. */
+  /** The name prefix that nft gives to an anonymous map, which is written inline in a rule. */
   private static final String ANONYMOUS_MAP = "__map";
 
   private static final int TABLE_FLAGS = 2;
@@ -35,7 +37,7 @@ final class RuleMessages {
   private static final int EXPRESSION_NAME = 1;
   private static final int EXPRESSION_DATA = 2;
 
-  /** The attribute with the set's name, in the expressions lookup and dynset. */
+  /** The attribute that holds the set's name in {@code lookup} and {@code dynset} expressions. */
   private static final int SET = 1;
 
   private static final int LOOKUP_DESTINATION = 3;
@@ -59,13 +61,13 @@ final class RuleMessages {
   private final String table;
   private final ChainGraph graph = new ChainGraph();
 
-  /** For each map whose elements matter, the readers of an element's attributes. */
+  /** For each map that the rules depend on, the callbacks that process its elements. */
   private final Map<String, List<Consumer<Attributes>>> elementReaders = new HashMap<>();
 
-  /** The source of each register, as far as the directly preceding expressions have set it. */
+  /** The operand in each nftables register, if the directly preceding expressions have set it. */
   private final Map<Long, Operand> registers = new HashMap<>();
 
-  /** A constant, or else the result of a lookup in a map. */
+  /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
   private record Operand(Bytes constant, @Nullable String map) {}
 
   RuleMessages(int tableFamily, String table) {
@@ -120,7 +122,7 @@ final class RuleMessages {
       }
       case "nat" -> nat(data, chain);
       case "target" -> iptablesTarget(data.inner().text(TARGET_NAME), chain);
-      default -> registers.clear(); // The expression may write to any register.
+      default -> registers.clear(); // An unknown expression may overwrite any register.
     }
   }
 
@@ -157,7 +159,7 @@ final class RuleMessages {
       readElements(
           address.map(), element -> addBackend(chain, value(element, ELEMENT_DATA), length));
     } else {
-      // A named map may hold the sessions, which are too many to read.
+      // Do not read a named map, because it may hold a very large number of client entries.
       chain.unknownBackends = true;
     }
   }
@@ -172,10 +174,13 @@ final class RuleMessages {
     }
   }
 
-  /** The address is the start of the value; a port may follow it. */
+  /**
+   * Adds the IP address at the start of {@code value} to the chain's backends. A port may follow
+   * the address.
+   */
   private static void addBackend(ChainGraph.Chain chain, Bytes value, int length) {
     if (value.length() == 0) {
-      return; // The end of an interval has no value.
+      return; // An element that marks the end of an interval has no value.
     }
     try {
       chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), length)));
@@ -188,7 +193,10 @@ final class RuleMessages {
     elementReaders.computeIfAbsent(map, unused -> new ArrayList<>()).add(reader);
   }
 
-  /** Returns the maps, named or anonymous, whose elements the rules read so far depend on. */
+  /**
+   * Returns the named and anonymous maps whose elements are needed to interpret the rules parsed so
+   * far.
+   */
   Set<String> neededMaps() {
     return elementReaders.keySet();
   }
@@ -205,7 +213,7 @@ final class RuleMessages {
     }
   }
 
-  /** Returns the bytes of a data attribute, or none if it is a verdict. */
+  /** Returns the bytes of a data attribute, or empty bytes if the attribute is a verdict. */
   private static Bytes value(Attributes in, int dataAttribute) {
     if (!in.find(dataAttribute)) {
       return Bytes.EMPTY;

@@ -19,7 +19,7 @@ final class RuleText {
   private final ChainGraph graph = new ChainGraph();
   private ChainGraph.@Nullable Chain chain;
 
-  /** Creates a reader for a table of that family, such as {@code inet}. */
+  /** Creates a parser for a table of the given family, such as {@code inet}. */
   RuleText(String family) {
     this.family = family;
   }
@@ -47,7 +47,10 @@ final class RuleText {
     in.hasRules |= !text.isEmpty() && !text.equals("comment");
     MAP.matcher(text).results().forEach(found -> in.maps.add(found.group(1)));
     TARGET.matcher(text).results().forEach(found -> in.targets.add(found.group(1)));
-    in.unknownTargets |= text.contains("vmap @"); // The option -t omits the elements.
+    in.unknownTargets |=
+        text.contains(
+            "vmap @"); // The targets of a named verdict map are unknown, because {@code nft -t}
+                       // omits its elements.
     in.snat |= SNAT.matcher(text).find();
     Matcher dnat = DNAT.matcher(text);
     if (dnat.find()) {

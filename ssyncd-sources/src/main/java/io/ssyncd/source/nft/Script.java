@@ -8,14 +8,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What nft is to do with elements. Each has a line of its own: complaints name the line, and repeat
- * no more than that.
+ * Builds an nft script that adds or deletes elements. Each element has its own line, so that the
+ * line number in an error identifies the element.
  */
 final class Script {
   private static final Pattern COMPLAINT =
       Pattern.compile("/dev/stdin:(\\d+):[-0-9]+: Error: (?:Could not process rule: )?(.*)");
 
-  /** nft names a wrong one if a command does not fit into one message of 64 KB. */
+  /** nft blames the wrong element for an error if a command exceeds one 64 KB netlink message. */
   private static final int IN_A_COMMAND = 300;
 
   private final StringBuilder text = new StringBuilder();
@@ -23,7 +23,10 @@ final class Script {
   private String command = "";
   private int inCommand;
 
-  /** Adds an element to a command: {@code delete element inet shop clients}. */
+  /**
+   * Appends an element to a command such as {@code delete element inet shop clients}, starting a
+   * new command if necessary.
+   */
   void add(String to, Bytes key, String element) {
     if (inCommand == 0 || inCommand == IN_A_COMMAND || !to.equals(command)) {
       end();
@@ -39,7 +42,7 @@ final class Script {
     keys.add(key);
   }
 
-  /** Has the next element begin another command. */
+  /** Closes the current command, so that the next element starts a new one. */
   void end() {
     if (inCommand > 0) {
       line(null, "}");
@@ -51,13 +54,16 @@ final class Script {
     return keys.isEmpty();
   }
 
-  /** What nft reads. */
+  /** Closes the current command and returns the script text. */
   String text() {
     end();
     return text.toString();
   }
 
-  /** What was refused, as far as these complaints name elements or a map. */
+  /**
+   * Converts nft's error lines to refusals. Lines that do not refer to a line of the script are
+   * ignored.
+   */
   List<Refusal> refusals(List<String> complaints) {
     List<Refusal> refused = new ArrayList<>();
     for (String complaint : complaints) {

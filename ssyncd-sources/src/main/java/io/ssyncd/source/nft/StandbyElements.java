@@ -8,22 +8,22 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Separates the work of packets from the work of the sink in standby mode. The kernel does not
- * record who added an element, but a written element expires together with its record, and only a
- * packet moves its expiry further. Thread-safe.
+ * Distinguishes nftables elements that client packets changed from elements that standby sync
+ * wrote. The kernel does not record who added an element. However, a written element expires
+ * together with its record, and only a packet extends the expiry. Thread-safe.
  */
 final class StandbyElements {
   private final Function<SessionKey, @Nullable SessionRecord> written;
   private final RecentlyCreated created = new RecentlyCreated();
 
   /**
-   * @param written the record that the sink last put in place for a key, if it remembers one
+   * @param written returns the record that the sink last wrote for a key, or null if unknown
    */
   StandbyElements(Function<SessionKey, @Nullable SessionRecord> written) {
     this.written = written;
   }
 
-  /** Whether a packet created or refreshed an element. */
+  /** Returns whether a client packet created or refreshed the element. */
   boolean isFromClient(SessionRecord element, TableView table) {
     SessionRecord sent = written.apply(element.key());
     if (explains(sent, element) || explains(table.get(element.key()), element)) {
@@ -47,7 +47,8 @@ final class StandbyElements {
     if (!live || !created.isUnsettled(local.key(), local.usedMs())) {
       return local;
     }
-    // Later by more than the noise, so that the sink replaces this host's element too.
+    // Advance the time beyond the expiry tolerance, so that the sink also replaces this host's
+    // element.
     return replicated.later(local.usedMs() - replicated.usedMs() + FollowedMap.NOISE_MS + 1);
   }
 }

@@ -4,13 +4,13 @@ import java.net.InetAddress;
 import java.util.Set;
 
 /**
- * What the active rules of one nftables table do. A rule is active if its table is not dormant and
- * packets can reach its chain from a hook.
+ * Summarises the active rules of one nftables table. A rule is active if its table is not dormant
+ * and packets can reach its chain from a hook.
  *
  * @param usedMaps the maps and sets that active rules read or update, without family and table
  * @param dnat4 whether an active rule translates the destination of IPv4 packets
- * @param dnat6 the same for IPv6
- * @param backends the addresses that those rules translate to; empty if any of them is unknown
+ * @param dnat6 whether an active rule translates the destination of IPv6 packets
+ * @param backends the DNAT target addresses; empty if any of them is unknown
  * @param snat whether an active rule translates the source address, as {@code masquerade} does
  * @param emptyDnatChains the chains of type nat at the prerouting hook that contain no rule
  */

@@ -1,6 +1,6 @@
 /**
- * nftables maps: how they are read and written, what the cluster keeps of their elements, and the
- * source that ingests from them.
+ * Reads and writes nftables maps, encodes their elements as records, and reports their changes to
+ * the cluster. Start with {@link NftSource}.
  *
  * <p>In standby mode, an element counts as changed by a client if its data differs from the
  * replicated record or it expires more than 0.1 s later.

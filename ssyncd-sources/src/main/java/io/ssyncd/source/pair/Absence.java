@@ -3,10 +3,10 @@ package io.ssyncd.source.pair;
 import java.time.Duration;
 
 /**
- * For how long there has been no old master to speak of. One that takes a connection and lets it go
- * at once is as absent as one that takes none: only a connection that lasted for a while counts.
+ * Measures how long the legacy master has been unreachable. A connection that closes again quickly
+ * does not reset the timer.
  *
- * <p>Not thread-safe; times are of {@link System#nanoTime}.
+ * <p>Times come from {@link System#nanoTime}. Not thread-safe.
  */
 final class Absence {
   private final long lastingNanos;
@@ -16,27 +16,25 @@ final class Absence {
   private boolean lasted;
 
   /**
-   * Absent from now on.
+   * Starts the timer.
    *
-   * @param lasting so long a connection has to hold to count
+   * @param lasting how long a connection must stay open to reset the timer
    */
   Absence(Duration lasting, long nowNanos) {
     this.lastingNanos = lasting.toNanos();
     this.sinceNanos = nowNanos;
   }
 
-  /** It is connected. */
   void connected(long nowNanos) {
     connected = true;
     connectedNanos = nowNanos;
   }
 
-  /** Whether it is. */
   boolean isConnected() {
     return connected;
   }
 
-  /** It is lost, or could not be connected. */
+  /** Records that the connection was lost or that a connection attempt failed. */
   void lost(long nowNanos) {
     lasted = connected && nowNanos - connectedNanos >= lastingNanos;
     connected = false;
@@ -45,12 +43,10 @@ final class Absence {
     }
   }
 
-  /** Whether what was lost last had lasted. */
   boolean lasted() {
     return lasted;
   }
 
-  /** Whether it is lost and has been absent for longer than that. */
   boolean isLonger(Duration patience, long nowNanos) {
     return !connected && nowNanos - sinceNanos > patience.toNanos();
   }

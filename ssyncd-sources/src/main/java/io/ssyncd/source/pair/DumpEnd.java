@@ -3,25 +3,25 @@ package io.ssyncd.source.pair;
 import java.time.Duration;
 
 /**
- * When the answer to a request is over, which has no mark at its end. The original answers in one
- * go: entries, then sessions, all of them as additions, and tells of what happens meanwhile
- * afterwards. So it is over when something came that no answer holds; or when nothing came for
- * {@link #QUIET}. Neither counts in the first {@link #QUIET}: the original looks for requests every
- * 0.6 s, and tells of what happens before it sees ours.
+ * Detects the end of the legacy master's initial dump, which has no end marker. The master sends
+ * all xt_recent entries, then all sessions as additions, and then live changes. The dump has
+ * therefore ended when a frame arrives that cannot belong to it, or after a silence of {@link
+ * #QUIET}. Neither test applies during the first {@link #QUIET}, because the master polls for
+ * requests only every 0.6 s and sends live changes until then.
  *
  * <p>Not thread-safe.
  */
 public final class DumpEnd {
-  /** A silence of so long is an end. */
+  /** The dump is considered complete if no frame arrives for this long. */
   static final Duration QUIET = Duration.ofSeconds(3);
 
-  /** How it showed. */
+  /** The way in which the end of the dump was detected. */
   public enum How {
-    /** It has not. */
+    /** The dump has not ended yet. */
     NOT_YET,
-    /** Nothing came for a while. */
+    /** No frame arrived during the quiet period. */
     QUIET,
-    /** Something came that is no part of an answer. */
+    /** A live change arrived, which cannot be part of a dump. */
     NEWS
   }
 
@@ -35,7 +35,7 @@ public final class DumpEnd {
     this.quietNanos = quiet.toNanos();
   }
 
-  /** A request was made. */
+  /** Resets the detector when a new dump is requested. */
   void asked(long nanos) {
     askedNanos = nanos;
     lastNanos = nanos;
@@ -43,7 +43,6 @@ public final class DumpEnd {
     how = How.NOT_YET;
   }
 
-  /** A frame came. */
   void frame(PairFrame frame, long nanos) {
     lastNanos = nanos;
     if (how == How.NOT_YET && !isPart(frame) && nanos - askedNanos >= quietNanos) {
@@ -62,7 +61,7 @@ public final class DumpEnd {
     return frame instanceof PairFrame.Refused || frame instanceof PairFrame.Other;
   }
 
-  /** Looks at the time. */
+  /** Ends the dump if the quiet period has elapsed, and returns the current state. */
   How now(long nanos) {
     if (how == How.NOT_YET && nanos - lastNanos >= quietNanos) {
       how = How.QUIET;

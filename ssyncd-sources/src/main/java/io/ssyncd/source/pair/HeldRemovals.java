@@ -8,13 +8,12 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Deletions that the old master told and the cluster has not made yet. A Pound that loses its way
- * to the backends deletes all their sessions, a kernel table is flushed by the original's own
- * {@code write recent}, and both happen just before a failover: a deletion waits, and is dropped
- * when the record comes back, when the master is lost, or when all of its service or table went.
- * What the cluster's own Pounds and kernels did to a record that the master had, it cannot know.
+ * Delays the deletions that the legacy master reports. Mass deletions often precede a failover:
+ * Pound deletes the sessions of unreachable backends, and the legacy {@code write recent} command
+ * flushes the kernel table. A pending deletion is discarded if the record reappears, the master
+ * disconnects, or its whole service or table was emptied.
  *
- * <p>Bounded: one more is not made at all. Not thread-safe.
+ * <p>Deletions beyond the capacity are never applied. Not thread-safe.
  */
 final class HeldRemovals {
   private final int most;
@@ -29,10 +28,10 @@ final class HeldRemovals {
   }
 
   /**
-   * Holds a deletion.
+   * Adds a pending deletion.
    *
-   * @param dueMs until then, by the monotonic clock
-   * @param knownMs the last use of the record that the master can have known of
+   * @param dueMs when to apply the deletion, by the monotonic clock
+   * @param knownMs the record's latest use that the legacy master can have known of
    */
   void hold(SessionKey key, long dueMs, long knownMs) {
     if (due.containsKey(key)) {
@@ -46,12 +45,18 @@ final class HeldRemovals {
     waiting.merge(Part.of(key), 1, Integer::sum);
   }
 
-  /** The record is there: its deletion is void. Whether there was one. */
+  /**
+   * Cancels the deletion of a record that has reappeared, and returns whether a deletion was
+   * pending.
+   */
   boolean cancel(SessionKey key) {
     return remove(key);
   }
 
-  /** Those whose time has come; they stay until {@link #done} or {@link #drop}. */
+  /**
+   * Returns the keys whose delay has elapsed. They stay pending until {@link #done} or {@link
+   * #drop} is called.
+   */
   List<SessionKey> due(long nowMs) {
     List<SessionKey> now = new ArrayList<>();
     due.forEach(
@@ -63,32 +68,38 @@ final class HeldRemovals {
     return now;
   }
 
-  /** See {@link #hold}; of one that waits. */
+  /**
+   * Returns the record's latest use that the legacy master can have known of. A deletion must be
+   * pending for the key.
+   */
   long knownMs(SessionKey key) {
     return Objects.requireNonNull(due.get(key), "no deletion is pending for this key").knownMs();
   }
 
-  /** It was made, or is void. */
+  /** Removes a pending deletion that was applied or rejected. */
   void done(SessionKey key) {
     boolean unused = remove(key);
   }
 
-  /** How many wait of a part. */
+  /** Returns the number of pending deletions in one Pound service or xt_recent table. */
   int waiting(Part part) {
     return waiting.getOrDefault(part, 0);
   }
 
-  /** How many wait. */
+  /** Returns the number of pending deletions. */
   int size() {
     return due.size();
   }
 
-  /** How many found no room. */
+  /** Returns how many deletions were ignored because the capacity was reached. */
   long overflows() {
     return overflows;
   }
 
-  /** Drops those of a part; returns how many. */
+  /**
+   * Discards the pending deletions of one Pound service or xt_recent table, and returns their
+   * number.
+   */
   int drop(Part part) {
     int before = due.size();
     due.keySet().removeIf(key -> Part.of(key).equals(part));
@@ -96,7 +107,7 @@ final class HeldRemovals {
     return before - due.size();
   }
 
-  /** Drops all; returns how many. */
+  /** Discards all pending deletions and returns their number. */
   int dropAll() {
     int dropped = due.size();
     due.clear();

@@ -4,9 +4,9 @@ import io.ssyncd.session.Kind;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What an operator has to know of an import beside its numbers. */
+/** Builds the explanatory notes and warnings that accompany the counts of an import report. */
 final class ImportNotes {
-  /** News come within 2 s; more is a clock. */
+  /** Live changes arrive within 2 s, so a much larger lag indicates clock skew. */
   private static final long CLOCK_MS = 5_000;
 
   private ImportNotes() {}

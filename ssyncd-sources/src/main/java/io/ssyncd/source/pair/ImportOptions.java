@@ -8,13 +8,15 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * How to take over from an old master.
+ * The options for importing records from a legacy master.
  *
- * @param jiffiesPerSecond of its kernel, which it cannot tell
- * @param deleteHold how long a deletion waits that comes before its session's time is over
- * @param thinning how far a session's last access has to move before that is replicated
- * @param farms what is known here of a farm's pound.cfg
- * @param places how the cluster keeps what has its place there
+ * @param jiffiesPerSecond the tick rate (HZ) of the master's kernel, which the protocol does not
+ *     transmit
+ * @param deleteHold how long to delay the deletion of a record that has not expired
+ * @param thinning how far a session's last access must advance before it is replicated again
+ * @param farms looks up the local pound.cfg of a farm
+ * @param places converts pound.cfg positions to the labels (stable IDs) that replicated sessions
+ *     use
  */
 public record ImportOptions(
     int jiffiesPerSecond,
@@ -23,10 +25,12 @@ public record ImportOptions(
     Function<String, Optional<FarmConfig>> farms,
     HostRecords places) {
 
-  /** What Debian's kernels have, and the old product's with them. */
+  /** The tick rate of Debian's kernels, on which the legacy product runs. */
   public static final int USUAL_JIFFIES_PER_SECOND = 250;
 
-  /** All sessions are kept by the positions that the old master tells. */
+  /**
+   * Creates options that store sessions under the pound.cfg positions that the legacy master sends.
+   */
   public ImportOptions(
       int jiffiesPerSecond,
       Duration deleteHold,
@@ -35,28 +39,31 @@ public record ImportOptions(
     this(jiffiesPerSecond, deleteHold, thinning, farms, HostRecords.NONE);
   }
 
-  /** With the rate of Debian's kernels. */
+  /** Returns the default options, which assume the tick rate of Debian's kernels. */
   public static ImportOptions of(Function<String, Optional<FarmConfig>> farms) {
     return new ImportOptions(
         USUAL_JIFFIES_PER_SECOND, Duration.ofSeconds(60), Thinning.DEFAULT, farms);
   }
 
-  /** With that rate. */
+  /** Returns a copy with the given kernel tick rate. */
   public ImportOptions withJiffiesPerSecond(int rate) {
     return new ImportOptions(rate, deleteHold, thinning, farms, places);
   }
 
-  /** With that hold. */
+  /** Returns a copy with the given delay for deletions. */
   public ImportOptions withDeleteHold(Duration hold) {
     return new ImportOptions(jiffiesPerSecond, hold, thinning, farms, places);
   }
 
-  /** With that thinning. */
+  /** Returns a copy with the given throttling of last-access updates. */
   public ImportOptions withThinning(Thinning wanted) {
     return new ImportOptions(jiffiesPerSecond, deleteHold, wanted, farms, places);
   }
 
-  /** With sessions by labels, once all members read them. */
+  /**
+   * Returns a copy that converts pound.cfg positions to labels (stable IDs), once all members
+   * support labels.
+   */
   public ImportOptions withPlaces(HostRecords known) {
     return new ImportOptions(jiffiesPerSecond, deleteHold, thinning, farms, known);
   }

@@ -1,6 +1,9 @@
 package io.ssyncd.source.pair;
 
-/** The way into the log has closed: this node does not lead any more, or is being stopped. */
+/**
+ * Thrown if an import cannot continue, because this member is no longer the leader or is shutting
+ * down.
+ */
 public final class ImportOverException extends Exception {
   private static final long serialVersionUID = 1L;
 

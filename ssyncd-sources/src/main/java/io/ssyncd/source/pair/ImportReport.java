@@ -8,22 +8,21 @@ import java.util.OptionalLong;
 import java.util.SortedMap;
 
 /**
- * What an import has done so far.
+ * The progress of an import from a legacy master.
  *
- * @param master {@code host:port} of the old master
- * @param connected whether it is connected now
- * @param connections how often it was
- * @param lastError why it is not, or was not last; empty if that never happened
- * @param seconds since it began
- * @param dumpEnded how the end of the newest answer to a request showed; NOT_YET before
- * @param counts by kind
- * @param scopes how many records of each farm and table the old master has, as far as it told:
- *     taken and not removed
- * @param absent how many of these the newest whole answer did not name; they stay until their own
- *     time is over
- * @param clears how often the old master said that its link to a Pound came or went
- * @param time what is known of the old master's clocks
- * @param tableFull how many records the bounds of this cluster's table did not admit
+ * @param master the legacy master's {@code host:port}
+ * @param connected whether the master is connected now
+ * @param connections the number of connections so far
+ * @param lastError the last connection error, or an empty string
+ * @param seconds the time since the import started
+ * @param dumpEnded how the end of the latest dump was detected; NOT_YET while the dump is running
+ * @param counts the counters for each record kind
+ * @param scopes the number of imported and not deleted records in each farm and table
+ * @param absent how many imported records were missing from the latest complete dump; they stay
+ *     until they expire
+ * @param clears how often the master reported that its connection to a Pound opened or closed
+ * @param time the estimates of the master's clocks
+ * @param tableFull how many records were rejected because of the cluster's size limits
  */
 public record ImportReport(
     String master,
@@ -40,20 +39,21 @@ public record ImportReport(
     long tableFull) {
 
   /**
-   * Of one kind. Every frame counts once, in one of the numbers below it.
+   * The import counters of one record kind. Each frame also counts in exactly one of the other
+   * counters.
    *
-   * @param frames that came
+   * @param frames frames received
    * @param added records that were new to this import
-   * @param updated that changed one it knew
-   * @param unchanged the cluster has it so already
-   * @param thinned a use that the cluster need not know of, see {@code http.thinning}
-   * @param older what the cluster has is newer
-   * @param expired its time was over when it came
-   * @param removed deletions that were made
-   * @param held deletions that wait
-   * @param kept deletions that were not made: the record came back, the cluster's own is newer, the
-   *     master was lost, or all of its service or table went at once
-   * @param refused what could not be kept, by reason
+   * @param updated changes to records that were already imported
+   * @param unchanged records that the cluster already had in the same state
+   * @param thinned last-access updates skipped because of {@code http.thinning}
+   * @param older records for which the cluster has a newer version
+   * @param expired records that had expired on arrival
+   * @param removed deletions applied
+   * @param held deletions pending
+   * @param kept deletions discarded because the record reappeared, the cluster's record is newer,
+   *     the master disconnected, or a whole service or table was emptied
+   * @param refused invalid records, by reason
    */
   public record Counts(
       long frames,
@@ -69,19 +69,19 @@ public record ImportReport(
       SortedMap<String, Long> refused) {}
 
   /**
-   * Of its clocks.
+   * The estimates of the legacy master's clocks.
    *
-   * @param jiffiesPerSecond as assumed or stated
-   * @param measured as its news show; empty while they do not
-   * @param anchored whether entries were heard of as they happened: ages are off by 2 s at most;
-   *     else by the age of its newest entry
-   * @param sessionLagMs by how much sessions' times are behind this host's clock when they come, at
-   *     least; below zero its clock is ahead of ours; empty while none was used
+   * @param jiffiesPerSecond the configured or default tick rate
+   * @param measured the tick rate measured from live updates; empty until known
+   * @param anchored whether a live xt_recent update has arrived; if so, ages are accurate to 2 s,
+   *     and otherwise they are too small by the age of the newest entry
+   * @param sessionLagMs the smallest lag of a live session's timestamp behind this host's clock;
+   *     negative if the master's clock is ahead, and empty before the first live update
    */
   public record Time(
       int jiffiesPerSecond, OptionalInt measured, boolean anchored, OptionalLong sessionLagMs) {}
 
-  /** What cannot be known, and what looks wrong, in words. */
+  /** Returns messages for the operator about uncertain or suspicious results. */
   public List<String> notes() {
     return ImportNotes.of(this);
   }

@@ -23,12 +23,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows an old master as its backup would: connects, asks for all that it holds, and takes that
- * and what happens then into the cluster. When the connection breaks it comes back, after 0.2 s at
- * first and 5 s at most, and asks again. Used by one thread, but for {@link #report}.
+ * Imports records from a legacy master by acting as its backup. It requests a full dump and then
+ * replicates live changes. After a connection failure, it reconnects with a backoff from 0.2 s to 5
+ * s and requests a new dump. Only {@link #report} is thread-safe.
  */
 public final class ImportRun {
-  /** How long an import that does not follow waits for a master that is not there. */
+  /** How long a one-time import waits for an unreachable legacy master. */
   static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final Duration CONNECT = Duration.ofSeconds(5);
@@ -38,17 +38,17 @@ public final class ImportRun {
   private static final Duration SETTLE_EVERY = Duration.ofSeconds(5);
   private static final Duration PROGRESS_EVERY = Duration.ofSeconds(1);
 
-  /** A master whose host lost its power says nothing more: found out within half a minute. */
+  /** These TCP keepalive settings detect within 30 s that the master's host has lost power. */
   private static final int KEEPALIVE_IDLE_S = 10;
 
   private static final int KEEPALIVE_INTERVAL_S = 5;
   private static final int KEEPALIVE_PROBES = 3;
   private static final int CHUNK_BYTES = 64 * 1024;
 
-  /** How long what was taken last may take to be committed. */
+  /** How long to wait for the last imported records to be committed. */
   private static final Duration COMMIT = Duration.ofSeconds(30);
 
-  /** So many refused frames are named in the log. */
+  /** Only this many invalid frames are logged individually. */
   private static final int NAMED_REFUSALS = 10;
 
   private static final Logger log = LoggerFactory.getLogger(ImportRun.class);
@@ -69,40 +69,40 @@ public final class ImportRun {
   private final Absence absence = new Absence(LONGEST_PAUSE, begun);
   private volatile ImportReport report;
 
-  /** When an import ends, beside what {@link Progress} says. */
+  /** The condition that ends an import. {@link Progress} can also end the import earlier. */
   public enum End {
-    /** The old master has told of all that it holds. */
+    /** Ends when the legacy master's initial dump is complete. */
     DUMP,
-    /** A time has passed. */
+    /** Ends after a fixed duration. */
     TIME,
-    /** Never. */
+    /** Continues until the import is stopped. */
     NEVER
   }
 
   /**
-   * When to end.
+   * Specifies when an import ends.
    *
-   * @param end by what
-   * @param time for TIME
+   * @param end the end condition
+   * @param time the duration, used only with {@code TIME}
    */
   public record Until(End end, Duration time) {}
 
-  /** Hears how an import goes, every second, on its thread. */
+  /** Receives a progress report every second, on the import's thread. */
   public interface Progress {
     /**
-     * It stands so.
+     * Receives the current progress.
      *
-     * @throws IOException if nobody wants to know any more: the import ends then
+     * @throws IOException to end the import, for example because the client has disconnected
      */
     void at(ImportReport report) throws IOException;
 
-    /** Whether it is to end as if its time had come; asked every tick. */
+    /** Returns whether the import should end normally now. Polled about every 100 ms. */
     default boolean isEnough() throws IOException {
       return false;
     }
   }
 
-  /** What a frame's handler threw; {@link PairDecoder} hands it through. */
+  /** Carries a checked exception from the frame callback through {@link PairDecoder}. */
   private static final class Failure extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -112,8 +112,10 @@ public final class ImportRun {
   }
 
   /**
-   * @param name {@code host:port}, for people
-   * @param into where the records go; closed by the caller
+   * Creates an import that has not started yet.
+   *
+   * @param name the master's {@code host:port}, for messages
+   * @param into receives the records; the caller must close it
    */
   public ImportRun(
       InetSocketAddress master,
@@ -129,19 +131,19 @@ public final class ImportRun {
     this.report = look();
   }
 
-  /** How it stands, as of the last tick. From any thread. */
+  /** Returns the most recent progress report. May be called from any thread. */
   public ImportReport report() {
     return report;
   }
 
   /**
-   * Runs to its end.
+   * Runs the import until it ends.
    *
-   * @return how it stands then; all that was taken is committed, or refused
-   * @throws ImportOverException if this node does not lead any more
-   * @throws MasterAbsentException if the old master was not there for {@link #PATIENCE}, and this
-   *     import does not wait for it
-   * @throws IOException as {@code progress} does
+   * @return the final report; all imported records have then been committed or rejected
+   * @throws ImportOverException if this member is no longer the leader
+   * @throws MasterAbsentException if a one-time import could not reach the master for {@link
+   *     #PATIENCE}
+   * @throws IOException if {@code progress} throws it
    */
   public ImportReport run(Progress progress)
       throws IOException, ImportOverException, InterruptedException {
@@ -175,7 +177,8 @@ public final class ImportRun {
                   + lastError,
               e);
         }
-        // One that sends garbage as soon as it is connected is not asked again at once.
+        // Reset the backoff only after a stable connection, so that a master that sends invalid
+        // data is not retried in a tight loop.
         if (absence.lasted()) {
           backoff.reset();
         }
@@ -186,7 +189,7 @@ public final class ImportRun {
     }
   }
 
-  /** What was taken is committed; deletions that wait are not made. */
+  /** Waits until all imported records are committed. Pending deletions are discarded. */
   private void finish() throws ImportOverException, InterruptedException {
     taking.settle();
     taking.keepAllHeld();
@@ -201,7 +204,7 @@ public final class ImportRun {
     }
   }
 
-  /** The old master cannot be reached, or sent what cannot be read. */
+  /** Thrown if the legacy master is unreachable or sends invalid data. */
   private static final class MasterLostException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -268,7 +271,7 @@ public final class ImportRun {
     }
   }
 
-  /** What has come within a tick; empty if nothing has. */
+  /** Returns the bytes received from the master, or an empty buffer if the read timed out. */
   private ByteBuffer read(Socket socket) throws MasterLostException {
     try {
       InputStream in = socket.getInputStream();
@@ -328,7 +331,7 @@ public final class ImportRun {
 
   private void waitFor(Duration pause, Progress progress)
       throws IOException, ImportOverException, InterruptedException {
-    // Not all backups of a master that comes back should come at once.
+    // Add jitter, so that several clients do not reconnect to a restarted master at the same time.
     long millis = pause.toMillis() + ThreadLocalRandom.current().nextLong(1 + pause.toMillis() / 4);
     long end = System.nanoTime() + Duration.ofMillis(millis).toNanos();
     while (System.nanoTime() < end && goesOn()) {

@@ -13,15 +13,18 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The entries of an import. Their stamps are kept as they came, for what they mean in wall-clock
- * time is known better the longer the old master is listened to: an entry that turns out to be
- * older by more than a second is told again. Not thread-safe.
+ * Converts the legacy master's xt_recent entries from jiffies to wall-clock time. The raw
+ * timestamps are kept, because the conversion gets more accurate as live updates arrive. An entry
+ * whose time changes by more than a second is replicated again. Not thread-safe.
  */
 final class ImportedEntries {
-  /** How many entries' stamps are kept; of one beyond, the first translation stays. */
+  /**
+   * The maximum number of entries whose raw timestamps are kept. Further entries are converted once
+   * and never corrected.
+   */
   static final int MAX_ROWS = 1 << 17;
 
-  /** A translation that is off by less stays. */
+  /** Smaller corrections of an entry's time are not replicated. */
   static final long TOLERANCE_MS = 1_000;
 
   private final TableView table;
@@ -31,7 +34,10 @@ final class ImportedEntries {
   final Tally tally = new Tally();
   private int connection;
 
-  /** Stamps that came before are of another run of the old master's counter. */
+  /**
+   * Timestamps from earlier connections predate a reboot of the legacy master, which reset its
+   * jiffies counter.
+   */
   private int counterSince;
 
   private static final class Row {
@@ -53,26 +59,33 @@ final class ImportedEntries {
     this.jiffies = jiffies;
   }
 
-  /** A connection is there; they are counted. */
+  /**
+   * Records a new connection to the legacy master.
+   *
+   * @param number the connection's sequence number
+   */
   void connected(int number) {
     connection = number;
     jiffies.connected();
   }
 
-  /** All that the old master holds was told on this connection. */
+  /** Checks whether the legacy master has rebooted. Called once its dump is complete. */
   void told() {
     if (jiffies.beganAnew()) {
       counterSince = connection;
     }
   }
 
-  /** Why an entry cannot be kept; null if it can. */
+  /** Returns why an entry's timestamp is implausible, or null if the entry is acceptable. */
   @Nullable String objection(PairFrame.Entry frame) {
     long[] stamps = inOrder(frame.jiffies(), frame.index());
     return jiffies.objection(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis());
   }
 
-  /** When a packet made it last, as the old master told; empty if it did not tell of it. */
+  /**
+   * Returns the time of the entry's last packet according to the legacy master, or empty if the
+   * entry is not tracked.
+   */
   OptionalLong toldMs(RecentKey key) {
     Row row = rows.get(key);
     return row == null
@@ -80,19 +93,25 @@ final class ImportedEntries {
         : OptionalLong.of(jiffies.toWallMs(row.stamps[row.stamps.length - 1], clock.millis()));
   }
 
-  /** Holds what answers a request until {@link #waiting}; false if there is no room. */
+  /**
+   * Stores an entry from a dump for later conversion; see {@link #waiting}. Returns false if the
+   * capacity is reached.
+   */
   boolean hold(PairFrame.Entry frame) {
     Row row = rowOfResponse(frame);
     if (row == null) {
       return false;
     }
-    // One that waits already is overtaken: it counts as changed.
+    // A frame that replaces an already deferred entry counts as an update.
     tally.updated += row.waits ? 1 : 0;
     row.waits = true;
     return true;
   }
 
-  /** What to tell the cluster of an entry now; null for nothing, which is counted. */
+  /**
+   * Returns the entry to replicate, or null if the frame is unchanged or outdated. Skipped frames
+   * are counted.
+   */
   @Nullable RecentEntry take(PairFrame.Entry frame, boolean live) {
     Row row = row(frame, live);
     if (row == null) {
@@ -101,13 +120,16 @@ final class ImportedEntries {
     return news(frame.key(), row);
   }
 
-  /** The same of one that waits. */
+  /**
+   * Returns the deferred entry to replicate, or null if the entry is unknown, unchanged or
+   * outdated.
+   */
   @Nullable RecentEntry take(RecentKey key) {
     Row row = rows.get(key);
     return row == null ? null : news(key, row);
   }
 
-  /** Those that wait. */
+  /** Returns the keys of the dump entries that have not been converted yet. */
   List<RecentKey> waiting() {
     List<RecentKey> waiting = new ArrayList<>();
     rows.forEach(
@@ -119,7 +141,10 @@ final class ImportedEntries {
     return waiting;
   }
 
-  /** What was told and is to be told again, by what is known of the counter now. */
+  /**
+   * Returns the entries to replicate again, because a better estimate of the master's jiffies
+   * counter has changed their times.
+   */
   List<RecentEntry> retold() {
     long now = clock.millis();
     List<RecentEntry> again = new ArrayList<>();
@@ -196,19 +221,19 @@ final class ImportedEntries {
         && Math.abs(one.lastSeenMs() - other.lastSeenMs()) <= TOLERANCE_MS;
   }
 
-  /** Whether the old master told of it. */
+  /** Returns whether the legacy master has sent this entry and the entry is still tracked. */
   boolean has(RecentKey key) {
     return rows.containsKey(key);
   }
 
-  /** It is gone. */
   void remove(RecentKey key) {
     rows.remove(key);
   }
 
   /**
-   * A ring, oldest first. The index says where its oldest stamp is; where it does not, as with
-   * large rings, the numbers do: a counter of 64 bits does not wrap.
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. {@code index} normally points
+   * to the oldest one. If the index is wrong, as with large rings, the values are sorted, which is
+   * safe because a 64-bit counter does not wrap.
    */
   static long[] inOrder(long[] ring, int index) {
     long[] turned = new long[ring.length];

@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
-/** The sessions of an import: which of them the cluster needs to hear of. Not thread-safe. */
+/** Decides which of the legacy master's Pound sessions must be replicated. Not thread-safe. */
 final class ImportedSessions {
-  /** One byte of an id is all that the original sends. */
+  /** The legacy master sends only the low byte of each listener, service and backend ID. */
   private static final int ID_VALUES = 256;
 
   private final KeptSessions kept;
@@ -23,7 +23,7 @@ final class ImportedSessions {
   final Tally tally = new Tally();
   private long lagMs = Long.MAX_VALUE;
 
-  /** When each was used last, as the old master told. */
+  /** The last access time of each session, as reported by the legacy master. */
   private final Map<HttpKey, Long> toldMs = new HashMap<>();
 
   ImportedSessions(KeptSessions kept, ImportOptions options, HostClock clock) {
@@ -33,8 +33,8 @@ final class ImportedSessions {
   }
 
   /**
-   * What to tell the cluster of a session; null for nothing, which is counted. Whether it was new
-   * is for the caller to count.
+   * Returns the session to replicate, or null if the frame is skipped. This method counts skipped
+   * frames, and the caller counts added and updated sessions.
    */
   @Nullable HttpSession take(PairFrame.Session frame, boolean live) {
     HttpSession session = frame.session();
@@ -78,18 +78,23 @@ final class ImportedSessions {
     return session;
   }
 
-  /** When it was used last, as the old master told; empty if it did not, or too many were told. */
+  /**
+   * Returns the session's last access according to the legacy master, or empty if the session is
+   * not tracked.
+   */
   OptionalLong toldMs(HttpKey key) {
     Long told = toldMs.get(key);
     return told == null ? OptionalLong.empty() : OptionalLong.of(told);
   }
 
-  /** It is gone. */
   void remove(HttpKey key) {
     toldMs.remove(key);
   }
 
-  /** Whether a deletion of that session is one at its time. */
+  /**
+   * Returns whether the replicated session has exceeded its TTL, so that its deletion is a normal
+   * expiry.
+   */
   boolean isOver(HttpKey key) {
     return kept.get(key) instanceof HttpSession known
         && isExpired(known, ttlMs(key), clock.millis());
@@ -101,7 +106,10 @@ final class ImportedSessions {
         && !clock.wasSetForwardWithin(ttl);
   }
 
-  /** Where a listener has more services than a byte tells apart, an id may be another's. */
+  /**
+   * Returns whether the session's one-byte IDs are ambiguous, because the farm has more than 256
+   * listeners, services or backends at one level.
+   */
   private static boolean isAmbiguous(HttpSession session, FarmConfig config) {
     if (config.listeners().size() > ID_VALUES) {
       return true;
@@ -128,7 +136,6 @@ final class ImportedSessions {
     return farms.computeIfAbsent(name, options.farms()).orElse(null);
   }
 
-  /** How many farms' configurations are remembered. */
   private static final int FARMS = 1024;
 
   /** See {@link ImportReport.Time#sessionLagMs}. */

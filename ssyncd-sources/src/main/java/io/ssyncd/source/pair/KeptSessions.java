@@ -8,9 +8,9 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Between the positions by which an old master tells of a session and the labels by which the
- * cluster keeps it, as this host's pound.cfg has them. What came before all members read labels, or
- * has no place here, is kept by its positions.
+ * Converts the pound.cfg positions in the legacy master's sessions to labels (stable IDs), using
+ * this host's pound.cfg. A session keeps its positions if it was stored before all members
+ * supported labels, or if the local file has no matching service.
  */
 final class KeptSessions {
   private final Intake into;
@@ -21,7 +21,10 @@ final class KeptSessions {
     this.known = known;
   }
 
-  /** The key by which the cluster has the record, or would have it. */
+  /**
+   * Returns the key under which the cluster stores, or would store, a record from the legacy
+   * master.
+   */
   SessionKey key(SessionKey told) {
     if (!into.readsLabels()) {
       return told;
@@ -31,7 +34,7 @@ final class KeptSessions {
     return old ? told : labelled;
   }
 
-  /** The session as the cluster has it, or would have it. */
+  /** Returns a session from the legacy master in the form in which the cluster stores it. */
   HttpSession session(HttpSession told) {
     return !key(told.key()).equals(told.key())
             && known.kept(told).orElse(told) instanceof HttpSession labelled
@@ -39,7 +42,7 @@ final class KeptSessions {
         : told;
   }
 
-  /** What the cluster has of a record; null if nothing. */
+  /** Returns the replicated record for a key from the legacy master, or null if there is none. */
   @Nullable SessionRecord get(SessionKey told) {
     return into.table().get(key(told));
   }

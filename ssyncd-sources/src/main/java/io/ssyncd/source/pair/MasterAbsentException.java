@@ -2,7 +2,7 @@ package io.ssyncd.source.pair;
 
 import java.io.IOException;
 
-/** The old master of an import that does not wait for it is not there. */
+/** Thrown if a one-time import times out because the legacy master is unreachable. */
 public final class MasterAbsentException extends IOException {
   private static final long serialVersionUID = 1L;
 

@@ -5,35 +5,39 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What jiffies of another host mean in wall-clock time, as far as that can be known: the protocol
- * says neither what the master's counter stands at nor how fast it runs.
+ * Converts the legacy master's jiffies to wall-clock time. The protocol transmits neither the
+ * counter's current value nor its rate.
  *
- * <p>A stamp that arrives was made before that. So each one bounds the moment at which the counter
- * was zero, from above, and the least of these bounds is kept: of entries that clients make and use
- * while we listen it is off by what the master takes to tell of them (0.6 to 1.5 s were measured),
- * and before the first of these by the age of the newest entry. Ages come out too small by that,
- * never too large: nobody's entry ends early.
+ * <p>Every timestamp predates its arrival, so each one gives an upper bound for the time at which
+ * the counter was zero. The lowest bound is used. With live updates, the error is the master's
+ * reporting delay (0.6 to 1.5 s measured). Before the first live update, the error is the age of
+ * the newest entry. Ages are only ever underestimated, so no entry expires early.
  *
- * <p>A stamp that is ahead of the counter would make all others older than they are. One that no
- * host can have counted to is therefore refused, and so is one that is ahead of what news have
- * shown; and where news contradict the answer to a request, they count.
+ * <p>A timestamp from the future would make all other entries look too old. Timestamps beyond any
+ * plausible uptime, or too far ahead of the live updates, are therefore rejected. If live updates
+ * contradict the dump, the live updates win.
  *
  * <p>Not thread-safe.
  */
 final class MasterJiffies {
-  /** Far enough apart that 250 and 300 a second differ by more than late news does. */
+  /**
+   * The shortest period over which 250 Hz and 300 Hz can be distinguished despite delayed updates.
+   */
   static final long LEAST_SPAN_MS = 30_000;
 
-  /** 64-bit kernels begin to count five minutes before this. */
+  /** A 64-bit kernel's jiffies counter reaches this value five minutes after boot. */
   private static final long FIRST = 1L << 32;
 
-  /** No host has run for longer than there have been such tables. */
+  /** An upper bound for any plausible uptime: 30 years. */
   private static final long LONGEST_UPTIME_S = 30L * 365 * 86_400;
 
-  /** News are late, clocks are set, and threads wait; more is neither. */
+  /** The tolerance for delayed updates, clock adjustments and scheduling delays. */
   private static final long SLACK_MS = 60_000;
 
-  /** The rate may have been stated wrongly: no Debian kernel counts faster. */
+  /**
+   * The highest tick rate of a Debian kernel. Plausibility checks use this rate in case the
+   * configured rate is wrong.
+   */
   private static final int FASTEST = 1000;
 
   private static final int[] RATES = {100, 250, 300, 1000};
@@ -41,13 +45,13 @@ final class MasterJiffies {
   private final int rate;
   private Bound bound = new Bound();
 
-  /** What this connection alone says. */
+  /** The estimate from only the timestamps of the current connection. */
   private Bound here = new Bound();
 
-  /** What news alone say. */
+  /** The estimate from only the live updates, excluding dumps. */
   private Bound live = new Bound();
 
-  /** Whether news came on this connection. */
+  /** Whether a live update has arrived on the current connection. */
   private boolean liveHere;
 
   private long firstLiveMs = -1;
@@ -56,7 +60,10 @@ final class MasterJiffies {
   private long lastLiveSteadyMs;
   private long lastLive;
 
-  /** The earliest bound, and the newest stamp, of some stamps. */
+  /**
+   * Tracks, for a set of timestamps, the newest one and the lowest upper bound for the time at
+   * which the jiffies counter was zero.
+   */
   private static final class Bound {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
@@ -68,22 +75,22 @@ final class MasterJiffies {
   }
 
   /**
-   * @param rate jiffies a second, which the master cannot tell
+   * @param rate the master's jiffies per second, which the protocol does not transmit
    */
   MasterJiffies(int rate) {
     this.rate = rate;
   }
 
-  /** Jiffies a second, as assumed. */
+  /** Returns the assumed number of jiffies per second. */
   int rate() {
     return rate;
   }
 
   /**
-   * Why a stamp that arrives cannot be one of the master's counter, as a word for counts; null if
-   * it can.
+   * Returns a short reason code if a timestamp is implausible, or null otherwise.
    *
-   * @param steadyMs the monotonic clock: either clock may have stood still or been set
+   * @param steadyMs the monotonic clock; both clocks are used because either may have paused or
+   *     been set
    */
   @Nullable String objection(long jiffies, long nowMs, long steadyMs) {
     if (jiffies > FIRST + LONGEST_UPTIME_S * rate) {
@@ -98,9 +105,9 @@ final class MasterJiffies {
   }
 
   /**
-   * A stamp arrived, and {@link #objection} has none.
+   * Refines the estimate with a timestamp that {@link #objection} has accepted.
    *
-   * @param asNews not in answer to a request
+   * @param asNews true for a live update, false for an entry of a dump
    */
   void seen(long jiffies, long nowMs, long steadyMs, boolean asNews) {
     long zero = nowMs - millis(jiffies);
@@ -125,16 +132,14 @@ final class MasterJiffies {
     }
   }
 
-  /** A connection is there. */
   void connected() {
     here = new Bound();
     liveHere = false;
   }
 
   /**
-   * Whether the counter began anew, for the old master's host was started again: its newest stamp
-   * is older than one that was seen before. To be asked when a connection has told of everything;
-   * what was known of the counter before is then forgotten.
+   * Resets the estimate and returns true if the legacy master has rebooted, which shows as a dump
+   * whose newest timestamp is lower than an earlier one. Call only after a dump is complete.
    */
   boolean beganAnew() {
     if (here.newest == Long.MIN_VALUE || here.newest >= bound.newest) {
@@ -149,23 +154,29 @@ final class MasterJiffies {
     return true;
   }
 
-  /** The wall-clock milliseconds of a stamp, not after now; a stamp must have been seen. */
+  /**
+   * Converts jiffies to wall-clock milliseconds, capped at {@code nowMs}. Requires at least one
+   * earlier sample.
+   */
   long toWallMs(long jiffies, long nowMs) {
     return Math.max(0, Math.min(nowMs, zeroMs() + millis(jiffies)));
   }
 
-  /** When the counter was zero, as far as that is known. */
+  /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
   private long zeroMs() {
     boolean contradicted = isAnchored() && live.zeroMs - bound.zeroMs > SLACK_MS;
     return contradicted ? live.zeroMs : bound.zeroMs;
   }
 
-  /** Whether entries were heard of as they happened: ages are then off by 2 s at most. */
+  /** Returns whether a live update has arrived, which makes the converted times accurate to 2 s. */
   boolean isAnchored() {
     return firstLiveMs >= 0;
   }
 
-  /** The rate that news of {@value #LEAST_SPAN_MS} ms and more show; empty before. */
+  /**
+   * Returns the tick rate measured from live updates. Empty until they span {@value #LEAST_SPAN_MS}
+   * ms, or if no standard rate matches.
+   */
   OptionalInt measuredRate() {
     long span = lastLiveMs - firstLiveMs;
     if (firstLiveMs < 0 || span < LEAST_SPAN_MS) {

@@ -9,13 +9,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes frames out of a stream that arrives in pieces of any size. Holds at most one incomplete
- * frame, {@link PairFormat#MAX_FRAME} bytes; a longer one is passed over as it comes. Not
- * thread-safe.
+ * Incrementally decodes the frames of the legacy pair protocol. Buffers at most one incomplete
+ * frame of {@link PairFormat#MAX_FRAME} bytes, and skips longer frames. Not thread-safe.
  *
- * <p>The original writes true lengths, so a frame whose fields make no sense costs that frame
- * alone: it is handed out as {@link PairFrame.Refused}. Another magic, an unknown type or a length
- * below the head's means that the stream is out of step, and ends it.
+ * <p>The legacy daemon writes correct lengths, so a frame with invalid fields is emitted as {@link
+ * PairFrame.Refused} and decoding continues. A wrong magic number, an unknown type or a length
+ * below the header size means that framing is lost, which is fatal.
  */
 public final class PairDecoder {
   private final byte[] frame = new byte[MAX_FRAME];
@@ -26,22 +25,25 @@ public final class PairDecoder {
   private long offset;
   private @Nullable MalformedFrameException fault;
 
-  /** How many bytes of whole frames there were so far: where the next frame begins. */
+  /** Returns the stream offset at which the next frame starts. */
   public long offset() {
     return offset;
   }
 
-  /** How many bytes of an incomplete frame are here; when a stream ends, what was cut off. */
+  /**
+   * Returns the number of bytes received of an incomplete frame. A nonzero value at the end of the
+   * stream means truncation.
+   */
   public int incomplete() {
     return toSkip > 0 ? length - toSkip : held;
   }
 
   /**
-   * Takes all of {@code in} and hands out every frame that is whole now. Whatever {@code out}
-   * throws comes through; its frame counts as taken, and the rest of {@code in} remains.
+   * Consumes {@code in} and passes every complete frame to {@code out}. If {@code out} throws, its
+   * frame counts as consumed and the remaining bytes stay in {@code in}.
    *
-   * @throws MalformedFrameException if this is no stream of frames; frames before were handed out.
-   *     The decoder is of no more use then: every further call throws the same
+   * @throws MalformedFrameException if framing is lost; earlier frames have been delivered, and all
+   *     further calls throw the same exception
    */
   public void feed(ByteBuffer in, Consumer<PairFrame> out) throws MalformedFrameException {
     if (fault != null) {
@@ -79,7 +81,7 @@ public final class PairDecoder {
     }
   }
 
-  /** The head is here. */
+  /** Validates the buffered frame header and reads the frame length. */
   private void head(Consumer<PairFrame> out) throws MalformedFrameException {
     if ((frame[0] & 0xff) != PairFormat.MAGIC_0 || (frame[1] & 0xff) != PairFormat.MAGIC_1) {
       throw end("does not begin with the magic bytes ef ab");

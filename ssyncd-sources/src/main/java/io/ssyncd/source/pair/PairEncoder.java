@@ -8,28 +8,34 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * Builds frames of the pair's protocol, as a master sends them; see {@link PairFrame}. Each method
- * appends one frame at the buffer's position, which needs {@link #MAX_FRAME} bytes of room; its
- * byte order does not matter and stays.
+ * Encodes frames of the legacy pair protocol; see {@link PairFrame}. Each method appends one frame
+ * to a buffer, which must have {@link #MAX_FRAME} bytes free. The buffer's byte order is ignored
+ * and left unchanged.
  */
 public final class PairEncoder {
-  /** No frame is longer. */
+  /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME = PairFormat.MAX_FRAME;
 
-  /** The most stamps of an entry. */
+  /** The maximum number of timestamps in one xt_recent frame. */
   public static final int MAX_STAMPS = PairFormat.MAX_STAMPS;
 
-  /** Of ids an old backup writes the low 8 bits into its Pound: a larger one names another. */
+  /**
+   * A legacy backup passes only the low 8 bits of an ID to Pound, so a larger ID would select the
+   * wrong service or backend.
+   */
   private static final int MAX_ID = 255;
 
   private PairEncoder() {}
 
-  /** What a backup says first: send all, then tell of changes. */
+  /** Appends the request with which a backup asks for a full dump followed by live changes. */
   public static void syncRequest(ByteBuffer to) {
     head(PairFormat.TYPE_SYNC_REQUEST, to);
   }
 
-  /** Why an old backup cannot be told of that session, as a word; empty if it can. */
+  /**
+   * Returns a short reason code if the session cannot be sent to a legacy backup, or empty if it
+   * can.
+   */
   public static Optional<String> refusal(HttpSession session) {
     Optional<String> ids = refusal(session.key());
     if (ids.isPresent()) {
@@ -38,23 +44,29 @@ public final class PairEncoder {
     if (session.backend() > MAX_ID) {
       return Optional.of("id-over-255");
     }
-    // To the original an empty content is one of no length; its Pound dies of it.
+    // An empty backend address would crash the legacy backup's Pound.
     return session.address().length() == 0 ? Optional.of("no-address") : Optional.empty();
   }
 
-  /** Why an old backup cannot be told of a session with that key, as a word; empty if it can. */
+  /**
+   * Returns a short reason code if a session with this key cannot be sent to a legacy backup, or
+   * empty if it can.
+   */
   public static Optional<String> refusal(HttpKey key) {
     return key.listener() > MAX_ID || key.service() > MAX_ID
         ? Optional.of("id-over-255")
         : Optional.empty();
   }
 
-  /** Why an old backup cannot be told of that entry, as a word; empty if it can. */
+  /**
+   * Returns a short reason code if the xt_recent entry cannot be sent to a legacy backup, or empty
+   * if it can.
+   */
   public static Optional<String> refusal(RecentKey key) {
     return key.isIpv6() ? Optional.of("ipv6") : Optional.empty();
   }
 
-  /** A session is now so. */
+  /** Appends a frame that adds or updates a Pound session. */
   public static void session(HttpSession session, ByteBuffer to) {
     int from = http(PairFormat.ACTION_ADD, session.key(), session.backend(), to);
     to.put((byte) session.address().length());
@@ -63,12 +75,12 @@ public final class PairEncoder {
     end(from, to);
   }
 
-  /** A session is gone. */
+  /** Appends a frame that deletes a Pound session. */
   public static void sessionGone(HttpKey key, ByteBuffer to) {
     end(http(PairFormat.ACTION_DELETE, key, 0, to), to);
   }
 
-  /** All sessions of a farm are gone. */
+  /** Appends a frame that deletes all sessions of a farm. */
   public static void farmCleared(String farm, ByteBuffer to) {
     int from = farm(PairFormat.ACTION_CLEAR, farm, to);
     for (int i = 0; i < 3; i++) {
@@ -79,9 +91,9 @@ public final class PairEncoder {
   }
 
   /**
-   * An entry is now so.
+   * Appends a frame that adds or updates an xt_recent entry.
    *
-   * @param jiffies oldest first, 1 to {@value #MAX_STAMPS}
+   * @param jiffies 1 to {@value #MAX_STAMPS} timestamps, oldest first
    */
   public static void entry(RecentKey key, int ttl, long[] jiffies, ByteBuffer to) {
     int from = recent(PairFormat.RECENT_UPDATE, key, to);
@@ -93,14 +105,17 @@ public final class PairEncoder {
     end(from, to);
   }
 
-  /** An entry is gone. */
+  /** Appends a frame that deletes an xt_recent entry. */
   public static void entryGone(RecentKey key, ByteBuffer to) {
     int from = recent(PairFormat.RECENT_DELETE, key, to);
     table(key.table(), to);
     end(from, to);
   }
 
-  /** All entries of a table are gone: action 3, which the original knows and never sends. */
+  /**
+   * Appends a frame that flushes an xt_recent table (action 3). The legacy daemon accepts this
+   * frame, but never sends it.
+   */
   public static void tableFlushed(String table, ByteBuffer to) {
     int from = head(PairFormat.TYPE_RECENT, to);
     to.put((byte) PairFormat.RECENT_FLUSH);

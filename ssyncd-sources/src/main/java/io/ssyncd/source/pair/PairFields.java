@@ -12,11 +12,11 @@ import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
-/** Reads the fields of one whole frame. Not thread-safe. */
+/** Parses the fields of one complete frame of the legacy pair protocol. Not thread-safe. */
 final class PairFields {
   private final Interner interner = new Interner();
 
-  /** Why a frame cannot be kept, as a word. */
+  /** Signals an invalid frame. The message is a short reason code. */
   private static final class RefusedException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -26,9 +26,9 @@ final class PairFields {
   }
 
   /**
-   * What a frame says.
+   * Parses a frame, and returns {@link PairFrame.Refused} if its fields are invalid.
    *
-   * @param offset of the frame in its stream
+   * @param offset the frame's offset in the stream
    */
   PairFrame read(byte[] frame, int length, long offset) {
     ByteBuffer in = ByteBuffer.wrap(frame, 0, length).order(ByteOrder.LITTLE_ENDIAN);
@@ -59,7 +59,8 @@ final class PairFields {
     String farm = interner.name(name(in, in.get() & 0xff, "farm-name"));
     requireName(Scope::farm, farm, "farm-name");
     if (action == PairFormat.ACTION_CLEAR) {
-      // What follows was never written by its sender: it is whatever was in its memory.
+      // Ignore the rest of a clear frame, because the legacy daemon sends uninitialised memory
+      // there.
       return new PairFrame.FarmCleared(farm);
     }
     long listener = in.getInt() & HttpKey.MAX_ID;
@@ -101,7 +102,7 @@ final class PairFields {
         jiffies[i] = in.getLong();
       }
     }
-    // The count includes a NUL that is not sent.
+    // The length of the table name includes a terminating NUL that is not sent.
     String table = interner.name(name(in, (in.get() & 0xff) - 1, "table-name"));
     requireEnd(in);
     requireName(Scope::table, table, "table-name");
@@ -113,7 +114,10 @@ final class PairFields {
     return new PairFrame.Entry(key, ttl, index, jiffies);
   }
 
-  /** A counter of 64 bits that has run for 600,000 years at 1000 Hz is none. */
+  /**
+   * Rejects an empty list, and timestamps that are negative or large enough to overflow the
+   * conversion to milliseconds.
+   */
   private static void requireStamps(long[] jiffies) throws RefusedException {
     if (jiffies.length == 0) {
       throw new RefusedException("no-stamps");
@@ -143,7 +147,10 @@ final class PairFields {
     }
   }
 
-  /** Bytes that the one before counts, which are a C string to Pound: not empty, without a NUL. */
+  /**
+   * Reads length-prefixed bytes that Pound uses as a C string, so they must be non-empty and
+   * contain no NUL.
+   */
   private static Bytes text(ByteBuffer in, String what) throws RefusedException {
     Bytes text = bytes(in, in.get() & 0xff);
     if (text.length() == 0) {

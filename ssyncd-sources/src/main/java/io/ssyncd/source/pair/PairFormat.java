@@ -1,6 +1,6 @@
 package io.ssyncd.source.pair;
 
-/** The constants of {@link PairFrame}'s layout. */
+/** Constants of the legacy pair protocol's wire format; see {@link PairFrame}. */
 final class PairFormat {
   static final int MAGIC_0 = 0xef;
   static final int MAGIC_1 = 0xab;
@@ -11,7 +11,7 @@ final class PairFormat {
   static final int TYPE_HTTP = 6;
   static final int TYPE_SYNC_REQUEST = 8;
 
-  /** The types that the original knows end here. */
+  /** The highest frame type that the legacy daemon defines. */
   static final int LAST_TYPE = 8;
 
   static final int ACTION_CLEAR = 0;
@@ -25,19 +25,19 @@ final class PairFormat {
 
   static final int FAMILY_IPV4 = 1;
 
-  /** Magic, type and length. */
+  /** The size of the frame header: magic number, type and length. */
   static final int HEAD_BYTES = 5;
 
-  /** A frame counts the stamps of an entry in one byte. */
+  /** A frame stores the number of an xt_recent entry's timestamps in one byte. */
   static final int MAX_STAMPS = 255;
 
   /**
-   * The longest frame that says anything: an entry with all its stamps. One of a session has 794
-   * bytes at most.
+   * The length of the longest valid frame, an xt_recent entry with all timestamps. A session frame
+   * has at most 794 bytes.
    */
   static final int MAX_FRAME = HEAD_BYTES + 2 + 4 + 3 + MAX_STAMPS * Long.BYTES + 1 + 254;
 
-  /** Pound has a last access of 32 bits, up to the year 2106. */
+  /** Pound stores the last access as 32-bit Unix seconds, which last until the year 2106. */
   static final long MAX_SECONDS = 0xffff_ffffL;
 
   private PairFormat() {}

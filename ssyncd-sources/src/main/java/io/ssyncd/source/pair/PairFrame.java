@@ -6,56 +6,59 @@ import io.ssyncd.session.RecentKey;
 import java.util.Arrays;
 
 /**
- * A frame of the pair's TCP protocol (port 7777), as ssyncd 1.0.0 speaks it. All integers are
- * little-endian; {@code len} counts the whole frame, but for those that are nothing but their head,
- * which say 0:
+ * A frame of the TCP protocol (port 7777) between a legacy ssyncd 1.0.0 master and its backup.
+ * Integers are little-endian. {@code len} is the length of the whole frame, or 0 for a header-only
+ * frame.
  *
- * <pre>
- * ef ab | type u8 | len u16
- *   type 6 goes on:  action u8 | n u8, farm[n] | listener u32 | service u32 | backend u32
- *                    | k u8, key[k]
- *     actions 2, 4:  c u8, address[c] | lastAccess u64, Unix seconds
- *   type 4 goes on:  action u8 | family u8 = 1 | ip[4]
- *     action 1:      index u8 | ttl u8 | n u8 | jiffies u64 x n
- *                    and then  t u8, table[t - 1]
- * </pre>
+ * <ul>
+ *   <li>Header: {@code ef ab | type u8 | len u16}
+ *   <li>Type 6 continues: {@code action u8 | n u8, farm[n] | listener u32 | service u32 | backend
+ *       u32 | k u8, key[k]}. Actions 2 and 4 add {@code c u8, address[c] | lastAccess u64} (Unix
+ *       seconds).
+ *   <li>Type 4 continues: {@code action u8 | family u8 = 1 | ip[4]}. Action 1 adds {@code index u8
+ *       | ttl u8 | n u8 | jiffies u64 x n}. The frame ends with {@code t u8, table[t - 1]}.
+ * </ul>
  *
- * <p>A backup says type 8 and gets all that the master holds, entries before sessions, without a
- * mark at the end, and after that what happens.
+ * <p>A backup sends type 8. The master then sends all xt_recent entries, all sessions and finally
+ * live changes. The dump has no end marker.
  */
 public sealed interface PairFrame {
-  /** Type 8, from a backup: send all, then tell of changes. */
+  /** Type 8: a backup requests a full dump followed by live changes. */
   record SyncRequest() implements PairFrame {}
 
   /**
-   * Type 6: a session.
+   * Type 6: a Pound session was added or used.
    *
-   * @param session the low 8 bits of its ids are all that the original sends
-   * @param added action 2, as in what answers a request; else 4, it was used
+   * @param session the session; the legacy master sends only the low 8 bits of its IDs
+   * @param added true for action 2 (a new session or part of a dump), false for action 4 (the
+   *     session was used)
    */
   record Session(HttpSession session, boolean added) implements PairFrame {}
 
-  /** Type 6, action 3: a session is gone. */
+  /** Type 6, action 3: a Pound session was deleted. */
   record SessionGone(HttpKey key) implements PairFrame {}
 
-  /** Type 6, action 0: the master's link to that Pound came or went. Its ids mean nothing. */
+  /**
+   * Type 6, action 0: the master's connection to the farm's Pound opened or closed. The frame's ID
+   * fields are meaningless.
+   */
   record FarmCleared(String farm) implements PairFrame {}
 
   /**
-   * Type 4, action 1: an entry of a kernel table.
+   * Type 4, action 1: an xt_recent entry was added or updated.
    *
-   * @param key of an IPv4 address
+   * @param key the table and IPv4 address
    * @param ttl 0 to 255
-   * @param index where in the ring the next stamp goes; not always to be trusted
-   * @param jiffies the ring as the master's kernel prints it, 1 to {@value PairFormat#MAX_STAMPS}
-   *     stamps of that host's counter
+   * @param index the ring buffer position for the next timestamp; not always reliable
+   * @param jiffies 1 to {@value PairFormat#MAX_STAMPS} timestamps in the master's jiffies, in ring
+   *     buffer order
    */
   record Entry(RecentKey key, int ttl, int index, long... jiffies) implements PairFrame {
     public Entry {
       jiffies = jiffies.clone();
     }
 
-    /** A copy of the ring. */
+    /** Returns a copy of the timestamps, in ring buffer order. */
     @Override
     public long[] jiffies() {
       return jiffies.clone();
@@ -81,18 +84,18 @@ public sealed interface PairFrame {
     }
   }
 
-  /** Type 4, action 2: an entry is gone. */
+  /** Type 4, action 2: an xt_recent entry was deleted. */
   record EntryGone(RecentKey key) implements PairFrame {}
 
   /**
-   * A frame that is whole by its length, but nothing that could be kept.
+   * A correctly delimited frame with invalid contents.
    *
-   * @param type of the frame
-   * @param reason a word for counts, such as {@code empty-key}
-   * @param offset of the frame in its stream, in bytes
+   * @param type the frame type
+   * @param reason a short reason code for statistics, such as {@code empty-key}
+   * @param offset the frame's byte offset in the stream
    */
   record Refused(int type, String reason, long offset) implements PairFrame {}
 
-  /** A frame that means nothing here. */
+  /** A frame whose type or action this implementation ignores. */
   record Other(int type) implements PairFrame {}
 }

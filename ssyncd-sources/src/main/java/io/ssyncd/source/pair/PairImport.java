@@ -18,14 +18,15 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What frames of an old master mean for the cluster: records go in, the newer one wins; a clear
- * never goes through, for the original tells one whenever its link to a Pound comes or goes; and a
- * deletion waits, see {@link HeldRemovals}, and is void where the cluster's own record is newer
- * than what the old master told of it. Used by one thread, which waits while the log has more to do
- * than it takes.
+ * Turns the legacy master's frames into mutations of the replicated state. The newer version of a
+ * record wins. Clear frames are ignored, because the master sends one whenever its connection to
+ * Pound opens or closes. Deletions are delayed (see {@link HeldRemovals}), and are discarded if the
+ * cluster has a newer record.
+ *
+ * <p>Used by one thread, which blocks while the ingest queue is full.
  */
 final class PairImport {
-  /** How many records are told apart for the counts. */
+  /** The maximum number of record keys that are tracked for the import statistics. */
   static final int MAX_TRACKED = 1 << 19;
 
   private static final int MAX_HELD = 1 << 17;
@@ -45,7 +46,7 @@ final class PairImport {
   private long clears;
 
   /**
-   * @param over whether the intake takes nothing more, ever
+   * @param over returns true once the intake is permanently closed
    */
   PairImport(Intake into, BooleanSupplier over, ImportOptions options, HostClock clock) {
     this.into = into;
@@ -58,24 +59,25 @@ final class PairImport {
     this.entries = new ImportedEntries(into.table(), clock, jiffies);
   }
 
-  /** A connection is there. */
   void connected() {
     connection++;
     entries.connected(connection);
   }
 
-  /** How many connections there were. */
+  /** Returns the number of connections to the legacy master so far. */
   int connections() {
     return connection;
   }
 
-  /** The connection is gone: what the old master deleted last may be how it died. */
+  /**
+   * Discards the pending deletions, because they may be a symptom of the master's failure, and
+   * replicates deferred entries.
+   */
   void disconnected() throws ImportOverException {
     keepAllHeld();
     settle();
   }
 
-  /** No deletion that waits is made. */
   void keepAllHeld() {
     for (SessionKey key : held.due(Long.MAX_VALUE)) {
       tally(key).kept++;
@@ -84,9 +86,9 @@ final class PairImport {
   }
 
   /**
-   * Takes a frame.
+   * Processes one frame.
    *
-   * @param live it does not answer a request
+   * @param live true for a live change, false for a frame of the initial dump
    */
   void take(PairFrame frame, boolean live) throws ImportOverException {
     if (frame instanceof PairFrame.Session session) {
@@ -161,7 +163,10 @@ final class PairImport {
     }
   }
 
-  /** The old master has it, and so has the cluster, or it is told later. */
+  /**
+   * Tracks a record whose frame needed no mutation, if the record was imported earlier or the
+   * cluster already has it.
+   */
   private void known(SessionKey key) {
     if (taken.contains(key) || kept.get(key) != null) {
       boolean unused = taken.add(key, connection);
@@ -181,7 +186,10 @@ final class PairImport {
     }
   }
 
-  /** The last use of a record that the old master can have known of when it deleted it. */
+  /**
+   * Returns the record's latest use that the legacy master can have known of when it deleted the
+   * record.
+   */
   private long knownMs(SessionKey key) {
     OptionalLong told =
         key instanceof HttpKey http ? sessions.toldMs(http) : entries.toldMs((RecentKey) key);
@@ -189,14 +197,17 @@ final class PairImport {
     return told.orElseGet(() -> there == null ? clock.millis() : usedMs(there));
   }
 
-  /** Whether this cluster's own Pounds or kernels have seen it after the old master did. */
+  /**
+   * Returns whether this cluster has seen the record in use more recently than the legacy master
+   * did.
+   */
   private boolean isOurs(SessionKey key) {
     SessionRecord there = kept.get(key);
     return there != null && usedMs(there) > held.knownMs(key);
   }
 
   private static long usedMs(SessionRecord record) {
-    // Of an entry, the old master's time is known to a second.
+    // Imported xt_recent times are accurate only to a second, so subtract that tolerance.
     return record instanceof HttpSession session
         ? session.lastAccessMs()
         : ((RecentEntry) record).lastSeenMs() - ImportedEntries.TOLERANCE_MS;
@@ -213,7 +224,9 @@ final class PairImport {
     }
   }
 
-  /** To be called some times a second: makes the deletions that are due. */
+  /**
+   * Applies the pending deletions whose delay has elapsed. Must be called several times a second.
+   */
   void tick() throws ImportOverException {
     for (SessionKey key : held.due(clock.steadyMillis())) {
       Part part = Part.of(key);
@@ -233,13 +246,15 @@ final class PairImport {
     }
   }
 
-  /** The old master has told of all that it holds. */
   void told() throws ImportOverException {
     entries.told();
     settle();
   }
 
-  /** Tells of entries whose times are known now, or better than before. */
+  /**
+   * Replicates the deferred xt_recent entries, and the entries whose estimated times have been
+   * corrected.
+   */
   void settle() throws ImportOverException {
     for (RecentKey key : entries.waiting()) {
       tell(key, entries.take(key));
@@ -249,7 +264,10 @@ final class PairImport {
     }
   }
 
-  /** Waits for room: the old master is not read meanwhile, and nothing is lost. */
+  /**
+   * Submits a mutation, blocking while the ingest queue is full. The master's socket is not read
+   * meanwhile, so nothing is lost.
+   */
   private void offer(Mutation mutation) throws ImportOverException {
     while (!into.offer(mutation)) {
       if (over.getAsBoolean() || Thread.currentThread().isInterrupted()) {

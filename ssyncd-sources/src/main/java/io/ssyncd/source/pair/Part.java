@@ -5,9 +5,10 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionKey;
 
 /**
- * What can lose all its records at once: a service of a farm, or a kernel table.
+ * Identifies a Pound service or an xt_recent table, the units that can lose all their records at
+ * once.
  *
- * @param farmOrTable its name
+ * @param farmOrTable the name of the farm or table
  * @param listener -1 for a table
  * @param service -1 for a table
  */

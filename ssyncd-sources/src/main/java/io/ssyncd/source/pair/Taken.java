@@ -8,14 +8,13 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Which records an import has taken, so that one that comes again after a broken connection counts
- * once. Bounded: beyond that, records are taken all the same, and {@link #beyond} says how often.
- * Not thread-safe.
+ * Tracks the keys of imported records, so that a record that is sent again after a reconnect counts
+ * once. Beyond the capacity, records are still imported but not tracked. Not thread-safe.
  */
 final class Taken {
   private final int most;
 
-  /** By key, the number of the connection that told of it last. */
+  /** The number of the connection on which the legacy master last sent each key. */
   private final Map<SessionKey, Integer> keys = new HashMap<>();
 
   private final Map<Part, Integer> parts = new HashMap<>();
@@ -26,7 +25,7 @@ final class Taken {
     this.most = most;
   }
 
-  /** Whether it is a new one. */
+  /** Tracks a key, and returns true if the key was new and there was capacity for it. */
   boolean add(SessionKey key, int connection) {
     if (keys.size() >= most && !keys.containsKey(key)) {
       beyond++;
@@ -51,22 +50,22 @@ final class Taken {
     return keys.containsKey(key);
   }
 
-  /** How many there are of a part. */
+  /** Returns the number of tracked keys in one Pound service or xt_recent table. */
   int count(Part part) {
     return parts.getOrDefault(part, 0);
   }
 
-  /** How many there are, by farm and table. */
+  /** Returns the number of tracked keys in each farm and table. */
   SortedMap<Scope, Integer> counts() {
     return new TreeMap<>(scopes);
   }
 
-  /** How many were told of last by an earlier connection than this. */
+  /** Returns how many keys were last sent on a connection before the given one. */
   long notSince(int connection) {
     return keys.values().stream().filter(last -> last < connection).count();
   }
 
-  /** How often a record beyond the bound was told of. */
+  /** Returns how often a key was not tracked because the capacity was reached. */
   long beyond() {
     return beyond;
   }

@@ -3,9 +3,9 @@ package io.ssyncd.source.pair;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The counts of one kind while an import runs; see {@link ImportReport.Counts}. */
+/** The mutable counters of one record kind during an import; see {@link ImportReport.Counts}. */
 final class Tally {
-  /** How many reasons are told apart. */
+  /** The maximum number of distinct rejection reasons. Further reasons are counted as "other". */
   private static final int MAX_REASONS = 32;
 
   long frames;

@@ -1,6 +1,6 @@
 /**
- * The TCP protocol of the original's pair, master and backup: its frames, and what a node does that
- * takes over from an old master.
+ * Implements the TCP protocol of the legacy C++ ssyncd, and imports records from a legacy master.
+ * Start with {@link ImportRun}; {@link PairFrame} describes the protocol.
  */
 @NullMarked
 package io.ssyncd.source.pair;

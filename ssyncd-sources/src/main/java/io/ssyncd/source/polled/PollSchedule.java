@@ -6,40 +6,55 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Decides when each table is looked at next: at the configured interval, four times as often while
- * it changes, more seldom the dearer its reads are. While a table is read the kernel's lock on all
- * of them is held again and again, so the share of time spent reading is bounded. Not thread-safe;
- * knows no clock.
+ * Schedules the scans of kernel tables and maps. A table is scanned at the configured interval,
+ * four times as often while it changes, and less often if scans are expensive. The share of time
+ * spent scanning is limited, because a scan repeatedly takes a kernel lock that covers all tables.
+ * The caller supplies all times. Not thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class PollSchedule {
-  /** The share of one processor's time that reading takes at most, over all tables. */
+  /** The maximum share of one CPU for the scheduled scans of all tables. */
   static final double MAX_SHARE = 0.06;
 
   /**
-   * The share that looks before their turn may take besides, after hints that there is news.
-   * Together both stay below 8 percent.
+   * The additional share of one CPU for early scans that {@link #hint} triggers. Both shares
+   * together stay within 8 %.
    */
   static final double HINT_SHARE = 0.02;
 
-  /** After how many looks without a change a table counts as quiet. */
+  /** After this many scans without a change, a table returns to the normal scan interval. */
   static final int QUIET_LOOKS = 10;
 
   /**
-   * A table whose looks cost no more is cheap: hints hold for it, and it does not wait for a dear
-   * one. On the kernels of today it has some ten thousand rows at most.
+   * The highest CPU cost of a scan for which a table counts as cheap, about 10,000 entries on
+   * current kernels. Cheap tables are scanned early after a change hint, and do not wait for
+   * expensive tables.
    */
   static final long CHEAP_NANOS = 5_000_000;
 
-  /** What a look costs is the least of so many: a cold start or an interrupt is no measure. */
+  /**
+   * A table's scan cost is the minimum of this many recent scans, which filters out cold starts and
+   * interrupts.
+   */
   public static final int LOOKS_WEIGHED = 4;
 
-  /** The longest pause while fewer looks than that are known, but for very dear ones. */
+  /**
+   * The longest scan interval while a table's cost is still being measured, unless its scans are
+   * very expensive.
+   */
   static final long WARM_UP_NANOS = 1_000_000_000;
 
-  /** What such looks take of a processor at most, once one takes very long. */
+  /**
+   * The maximum share of one CPU for scanning an expensive table while its cost is still being
+   * measured.
+   */
   static final double WARM_UP_SHARE = 0.2;
 
-  /** Looks that are due within it are one: whoever is woken finds cold caches. */
+  /**
+   * The shortest sleep between scans. Scans that are due within this time run together, because
+   * each wake-up starts with cold CPU caches.
+   */
   public static final long SHORTEST_NANOS = 10_000_000;
 
   private static final long LONGEST_SLACK_NANOS = 50_000_000;
@@ -50,34 +65,35 @@ public final class PollSchedule {
   private final double maxShare;
   private final Map<String, Timing> tables = new HashMap<>();
 
-  /** Knows no table yet. */
+  /** Creates an empty schedule with the default CPU limit. */
   public PollSchedule(Duration interval) {
     this(interval, MAX_SHARE);
   }
 
   /**
-   * Knows no table yet.
+   * Creates an empty schedule.
    *
-   * @param maxShare the share of one processor's time that reading may take, over all tables; one
-   *     has half of it
+   * @param maxShare the share of one CPU for scanning all tables; a single table may use half of it
    */
   public PollSchedule(Duration interval, double maxShare) {
     this.intervalNanos = interval.toNanos();
     this.maxShare = maxShare;
   }
 
-  /** When the table is due, in nanoseconds of the caller's clock; at once if it is new. */
+  /**
+   * Returns when the table's next scan is due, in nanoseconds of the caller's clock. An unknown
+   * table is due immediately.
+   */
   public long due(String table, long now) {
     Timing timing = tables.get(table);
     return timing == null ? now : timing.due;
   }
 
   /**
-   * For how long there is nothing to do: until one of these tables is due, or a little longer, by
-   * an eighth of its interval at most, so that many are read in one go. After a hint nothing waits
-   * for others.
+   * Returns how many nanoseconds to sleep until one of the tables is due. The sleep may be longer
+   * by up to an eighth of a table's interval, to batch scans, except after a {@link #hint}.
    *
-   * @param most not longer than this, in nanoseconds
+   * @param most the upper limit for the result
    */
   public long idle(Set<String> names, long now, long most) {
     long idle = most;
@@ -94,7 +110,10 @@ public final class PollSchedule {
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 
-  /** The table was read: when, what processor time it took, and whether anything had changed. */
+  /**
+   * Records a completed scan, with its CPU cost and whether it found changes, and schedules the
+   * next scan.
+   */
   public void read(String table, long now, long costNanos, boolean changed) {
     Timing timing = tables.computeIfAbsent(table, name -> new Timing());
     if (timing.looks == 0) {
@@ -110,21 +129,21 @@ public final class PollSchedule {
     timing.due = now + pause(timing);
   }
 
-  /** The table could not be read: it is looked at again after the interval. */
+  /** Schedules a retry after the configured interval for a table that could not be read. */
   public void skip(String table, long now) {
     tables.computeIfAbsent(table, name -> new Timing()).due = now + intervalNanos;
   }
 
-  /** The table is being written: it is looked at as soon as that may be over. */
+  /** Schedules a retry within 50 ms for a table that is currently being written. */
   public void busy(String table, long now) {
     tables.computeIfAbsent(table, name -> new Timing()).due =
         now + Math.min(intervalNanos, BUSY_NANOS);
   }
 
   /**
-   * There may be news in any table: each that is cheap to read is due at once, or 10 ms after its
-   * last look, unless looks after hints have had their share by then. Looks in their turn do not
-   * count for that: a hint after a while without any is answered however many tables there are.
+   * Signals that any table may have changed. Each cheap table becomes due immediately, or 10 ms
+   * after its last scan. These early scans have their own CPU budget, so the first hint after an
+   * idle period always takes effect.
    */
   public void hint(long now) {
     for (Map.Entry<String, Timing> each : tables.entrySet()) {
@@ -139,13 +158,13 @@ public final class PollSchedule {
     }
   }
 
-  /** Whether what is known of the table's looks says that another one takes next to no time. */
+  /** Returns whether the table's measured scan cost is at most 5 ms of CPU time. */
   public boolean isCheap(String table) {
     Timing timing = tables.get(table);
     return timing != null && timing.looks > 0 && timing.cost() <= CHEAP_NANOS;
   }
 
-  /** After how long another hint holds, so that all looks after hints have their share at most. */
+  /** Returns the minimum time between early scans that keeps them within {@link #HINT_SHARE}. */
   private long hintPause() {
     double all = 0;
     for (Timing each : tables.values()) {
@@ -158,18 +177,18 @@ public final class PollSchedule {
     return one - other > 0 ? one : other;
   }
 
-  /** Forgets all but these. */
+  /** Forgets all tables except the named ones. */
   public void retain(Set<String> names) {
     tables.keySet().retainAll(names);
   }
 
-  /** How long the table is left alone, as of now. */
+  /** Returns the current interval between scans of the table, or 0 for an unknown table. */
   public long pauseNanos(String table) {
     Timing timing = tables.get(table);
     return timing == null ? 0 : pause(timing);
   }
 
-  /** What the dearest table's looks cost, and how long it is left alone, as of now. */
+  /** Returns the scan cost and scan interval of the most expensive table. */
   public Pace pace() {
     Timing dearest = null;
     for (Timing each : tables.values()) {
@@ -179,17 +198,20 @@ public final class PollSchedule {
   }
 
   /**
-   * How often the dearest table is looked at.
+   * The scan timing of the most expensive table.
    *
-   * @param costNanos processor time of a look
-   * @param pauseNanos from one look to the next
+   * @param costNanos the CPU time of one scan
+   * @param pauseNanos the interval between scans
    */
   public record Pace(long costNanos, long pauseNanos) {
-    /** Of nothing. */
+    /** The value used when no table has been scanned. */
     public static final Pace NONE = new Pace(0, 0);
   }
 
-  /** A table has half of the share for itself; all together have the whole. */
+  /**
+   * Returns a table's scan interval, stretched so that one table uses at most half of the CPU
+   * budget and all tables together stay within it.
+   */
   private long pause(Timing timing) {
     double share = 0;
     for (Timing each : tables.values()) {
@@ -216,10 +238,10 @@ public final class PollSchedule {
     long due;
     int quietLooks;
 
-    /** It is due because of a hint. */
+    /** Whether a change hint brought the next scan forward. */
     boolean hinted;
 
-    /** Hints hold from then on. */
+    /** The earliest time at which a change hint may trigger another scan. */
     long hintsFrom;
 
     void took(long nanos) {

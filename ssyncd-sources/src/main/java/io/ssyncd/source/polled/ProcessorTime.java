@@ -3,13 +3,20 @@ package io.ssyncd.source.polled;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 
-/** What a look costs. */
+/**
+ * Reads the current thread's CPU time, to measure the cost of a scan.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class ProcessorTime {
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
   private ProcessorTime() {}
 
-  /** What this thread has used, in nanoseconds; the time itself where the JVM does not tell. */
+  /**
+   * Returns the current thread's CPU time in nanoseconds, or {@link System#nanoTime} if the JVM
+   * cannot measure it.
+   */
   public static long nanos() {
     long nanos = THREADS.isCurrentThreadCpuTimeSupported() ? THREADS.getCurrentThreadCpuTime() : -1;
     return nanos < 0 ? System.nanoTime() : nanos;

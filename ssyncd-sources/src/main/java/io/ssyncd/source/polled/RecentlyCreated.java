@@ -7,16 +7,19 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Remembers the sessions that this host created because it had none for the client. If the cluster
- * had one, the client was rebalanced by accident, and keeps its earlier backend unless it stays on
- * the new one for {@link #SETTLED}. Only the latest sessions are remembered; for the others the
- * newer record wins. Thread-safe.
+ * Remembers the records that this host created because it had none for a client. If the cluster
+ * already had a record, the client was rebalanced by accident. The client then keeps its earlier
+ * backend, unless it stays on the new backend for {@link #SETTLED}. Only recent records are
+ * remembered; for the others, the newer record wins. Thread-safe.
  */
 public final class RecentlyCreated {
-  /** Longer than a VIP stays on a balancer that it only passes through. */
+  /**
+   * How long a client must use a new backend before that backend wins. This is longer than a VIP
+   * stays on a balancer in transit during a failover.
+   */
   static final Duration SETTLED = Duration.ofSeconds(10);
 
-  /** An entry that was not noted again for this long belongs to an earlier session. */
+  /** An entry that was not updated for this long belongs to an earlier session of the client. */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 
   private static final int MAX_ENTRIES = 16_384;
@@ -24,27 +27,35 @@ public final class RecentlyCreated {
 
   private record Entry(long createdMs, long notedMs) {}
 
-  /** The entry that was noted least recently comes first. */
+  /** Ordered by last update, oldest first. */
   private final Map<SessionKey, Entry> entries = new LinkedHashMap<>();
 
-  /** Notes a new session. Repeated calls within {@link #EXPIRY} keep the first creation time. */
+  /**
+   * Records a locally created record. Repeated calls within {@link #EXPIRY} keep the first creation
+   * time.
+   */
   public synchronized void created(SessionKey key, long atMs) {
     Entry before = entries.get(key);
     boolean isNew = before == null || atMs - before.notedMs() >= EXPIRY.toMillis();
     put(key, new Entry(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
   }
 
-  /** Notes that this host dropped a session on purpose, so that its next one is no accident. */
+  /**
+   * Records that this host deleted a record on purpose, so that the client's next record is not
+   * treated as an accidental rebalancing.
+   */
   public synchronized void dropped(SessionKey key, long atMs) {
     put(key, new Entry(LONG_AGO, atMs));
   }
 
-  /** Forgets a session that has reached its TTL. */
+  /** Forgets a record that has reached its TTL. */
   public synchronized void expired(SessionKey key) {
     entries.remove(key);
   }
 
-  /** Whether a session that was used at that time was created here and has not settled. */
+  /**
+   * Returns whether this host created the record less than {@link #SETTLED} before {@code usedMs}.
+   */
   public synchronized boolean isUnsettled(SessionKey key, long usedMs) {
     Entry entry = entries.get(key);
     return entry != null && usedMs < entry.createdMs() + SETTLED.toMillis();

@@ -13,11 +13,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A session's mouth: hands changes to the intake until it is told to be silent, and remembers
- * deletions until the cluster has made them, for an intake that drops what waits forgets them.
+ * Publishes a poller's changes to the ingest queue until {@link #silence} is called. Deletions are
+ * remembered until they are committed, because a queue overflow drops them and a later scan could
+ * not detect them again.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Reporter {
-  /** How many deletions are remembered; what is beyond is lost if the intake drops it. */
+  /**
+   * The maximum number of remembered deletions. Further deletions are lost if the ingest queue
+   * overflows.
+   */
   static final int MAX_DELETIONS = 200_000;
 
   private static final Logger log = LoggerFactory.getLogger(Reporter.class);
@@ -28,44 +34,46 @@ public final class Reporter {
   private boolean silent;
   private boolean dropped;
 
-  /** Of a session that begins. */
+  /** Creates a publisher for one run of a poller. */
   public Reporter(Intake intake, SourceHealth health) {
     this.intake = intake;
     this.health = health;
   }
 
-  /** What the cluster holds. */
+  /** Returns the replicated state. */
   public TableView table() {
     return intake.table();
   }
 
-  /** Whether the source is in standby mode, in which nothing is deleted. */
+  /** Returns whether the source is in standby mode, in which deletions are not reported. */
   public boolean isStandby() {
     return intake instanceof StandbyAdapter;
   }
 
-  /** From the return of this call on nothing is handed over. */
+  /** Stops publishing. No change reaches the ingest queue after this method returns. */
   public synchronized void silence() {
     silent = true;
   }
 
-  /** Whether nothing is to be reported any more. */
+  /** Returns whether {@link #silence} has stopped this publisher. */
   public synchronized boolean isSilent() {
     return silent;
   }
 
-  /** Whether the intake has dropped changes and has not asked for them since. */
+  /**
+   * Returns whether the ingest queue has overflowed and {@link #resume} has not been called since.
+   */
   public synchronized boolean isDropped() {
     return dropped;
   }
 
-  /** Reports a new or changed record; false if nothing is to be reported any more. */
+  /** Reports a new or changed record. Returns false if this publisher has been stopped. */
   public synchronized boolean put(SessionRecord record) {
     deletions.remove(record.key());
     return offer(new Mutation.Put(record));
   }
 
-  /** Reports that a record is gone; false if nothing is to be reported any more. */
+  /** Reports a deleted record. Returns false if this publisher has been stopped. */
   public synchronized boolean delete(SessionKey key) {
     if (isStandby()) {
       return !silent;
@@ -83,20 +91,21 @@ public final class Reporter {
     return offer(new Mutation.Delete(key));
   }
 
-  /** Whether a record is on its way out of the cluster. */
+  /** Returns whether the record's deletion was reported, but is not yet confirmed as committed. */
   public synchronized boolean isDeleting(SessionKey key) {
     return deletions.contains(key);
   }
 
   /**
-   * Reports that a table was emptied on purpose: this takes the place of all that was said of it.
+   * Reports that a table was flushed on purpose. The flush supersedes the table's pending
+   * deletions.
    */
   public synchronized void clear(Scope table) {
     deletions.removeIf(key -> key.scope().equals(table));
     boolean unused = offer(new Mutation.ClearScope(table));
   }
 
-  /** Forgets the deletions that the cluster has made. */
+  /** Forgets the deletions that are now visible in the replicated state. */
   public synchronized void confirm() {
     if (!deletions.isEmpty() && !silent) {
       TableView table = intake.table();
@@ -107,7 +116,10 @@ public final class Reporter {
     }
   }
 
-  /** The intake has room again: reports the deletions anew. */
+  /**
+   * Reports the unconfirmed deletions again. Called when the ingest queue has space after an
+   * overflow.
+   */
   public synchronized void resume() {
     dropped = false;
     for (SessionKey key : List.copyOf(deletions)) {
@@ -117,7 +129,10 @@ public final class Reporter {
     }
   }
 
-  /** Asks the node to write its tables back. */
+  /**
+   * Requests that the replicated records be written back to the kernel, because a table or map was
+   * re-created.
+   */
   public synchronized void replaced() {
     if (!silent) {
       intake.replaced();

@@ -10,9 +10,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** What an operator may see of a source: warnings by table, and counts. Thread-safe. */
+/** Holds the warnings and counters of a polling source, for status output. Thread-safe. */
 public final class SourceHealth {
-  /** How many tables of one kind of trouble are named. */
+  /** The maximum number of tables that are listed individually for one warning code. */
   static final int NAMED = 5;
 
   private static final Duration SLOW = Duration.ofSeconds(5);
@@ -24,61 +24,61 @@ public final class SourceHealth {
   private final AtomicLong looks = new AtomicLong();
   private volatile boolean connected;
 
-  /** Of a source whose tables are to be read every 5 s at least. */
+  /** Creates an instance that warns about tables with a scan interval above 5 s. */
   public SourceHealth() {
     this(SLOW);
   }
 
   /**
-   * Nothing is wrong yet.
+   * Creates an instance without warnings.
    *
-   * @param slow a table that is read less often is warned of
+   * @param slow the scan interval above which a table gets a warning
    */
   public SourceHealth(Duration slow) {
     this.slowNanos = slow.toNanos();
   }
 
-  /** A change was seen. */
+  /** Counts one detected change. */
   public void event() {
     events.incrementAndGet();
   }
 
-  /** How many changes were seen, since the start of this process. */
+  /** Returns the number of changes detected since this process started. */
   public long events() {
     return events.get();
   }
 
-  /** A table was read. */
+  /** Counts one completed scan of a table. */
   public void look() {
     looks.incrementAndGet();
   }
 
-  /** How often a table was read, since the start of this process. */
+  /** Returns the number of scans since this process started. */
   public long looks() {
     return looks.get();
   }
 
-  /** Whether the tables are in reach. */
+  /** Records whether the kernel tables are readable. */
   public void connected(boolean now) {
     connected = now;
   }
 
-  /** Whether the tables were in reach when that was looked at last. */
+  /** Returns whether the kernel tables were readable at the last attempt. */
   public boolean connected() {
     return connected;
   }
 
   /**
-   * Raises a warning.
+   * Raises or updates a warning.
    *
-   * @param subject the table, or "" if it is about all
-   * @return whether it was not there before
+   * @param subject the table's name, or "" if the warning concerns all tables
+   * @return whether the warning is new
    */
   public synchronized boolean warn(String code, String subject, String text) {
     return warnings.computeIfAbsent(code, c -> new TreeMap<>()).put(subject, text) == null;
   }
 
-  /** A table is read again after so long. */
+  /** Raises or clears the slow-scan warning of a table, according to its current scan interval. */
   public void pause(String table, long nanos) {
     if (nanos <= slowNanos) {
       clear(WarningCatalogue.TABLE_SLOW.code(), table);
@@ -94,7 +94,7 @@ public final class SourceHealth {
     boolean unused = warn(WarningCatalogue.TABLE_SLOW.code(), table, text);
   }
 
-  /** Takes a warning back. */
+  /** Clears the warning with the given code and subject. */
   public synchronized void clear(String code, String subject) {
     SortedMap<String, String> bySubject = warnings.get(code);
     if (bySubject != null) {
@@ -105,7 +105,7 @@ public final class SourceHealth {
     }
   }
 
-  /** Takes a kind's warnings back, but for those on these subjects. */
+  /** Clears the warnings with the given code, except those for the given subjects. */
   public synchronized void retain(String code, Set<String> subjects) {
     SortedMap<String, String> bySubject = warnings.get(code);
     if (bySubject != null) {
@@ -116,12 +116,14 @@ public final class SourceHealth {
     }
   }
 
-  /** Takes all warnings of a kind back. */
+  /** Clears all warnings with the given code. */
   public synchronized void clear(String code) {
     warnings.remove(code);
   }
 
-  /** What is wrong now; of each kind at most {@value #NAMED} tables, and how many more. */
+  /**
+   * Returns the active warnings: at most {@value #NAMED} per code, plus one that counts the rest.
+   */
   public synchronized List<Warning> warnings() {
     List<Warning> now = new ArrayList<>();
     warnings.forEach(

@@ -8,8 +8,8 @@ import io.ssyncd.table.TableView;
 import java.util.function.Predicate;
 
 /**
- * Lets the polling code of a leader run in standby mode. It passes on the records that were used
- * recently, and ignores deletions, clears and requests to write the table back.
+ * Lets the leader's polling code run on a standby. Forwards records that clients used recently, and
+ * ignores deletions, clears and write-back requests.
  */
 public final class StandbyAdapter implements Intake {
   private final StandbyIntake to;
@@ -17,7 +17,7 @@ public final class StandbyAdapter implements Intake {
   private final Predicate<SessionRecord> fromClient;
 
   /**
-   * @param fromClient false for a record that may only be the sink's work
+   * @param fromClient returns false for a record that standby sync may have written itself
    */
   public StandbyAdapter(StandbyIntake to, long sinceMs, Predicate<SessionRecord> fromClient) {
     this.to = to;
@@ -42,6 +42,6 @@ public final class StandbyAdapter implements Intake {
 
   @Override
   public void replaced() {
-    // The writes of a follower, or the next promotion, refill a table that was recreated.
+    // Nothing to do: standby sync or the next promotion refills a re-created table.
   }
 }

@@ -3,17 +3,23 @@ package io.ssyncd.source.polled;
 import java.time.Duration;
 
 /**
- * Paces the requests to write tables back, so that a table that something keeps emptying does not
- * keep the node writing. Outlives a session; thread-safe.
+ * Rate-limits requests to write records back to the kernel, so that a table that is emptied
+ * repeatedly does not cause constant writes. One instance is shared across restarts of a poller.
+ * Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class WriteBack {
-  /** Between two requests. */
+  /** The minimum interval between two write-back requests. */
   public static final Duration PAUSE = Duration.ofSeconds(10);
 
   private boolean requested;
   private long lastNanos;
 
-  /** Whether a request may be made now, which then counts as made. */
+  /**
+   * Returns true, and starts a new interval, if a write-back request is allowed at {@code now} (in
+   * nanoseconds).
+   */
   public synchronized boolean request(long now) {
     if (requested && now - lastNanos < PAUSE.toNanos()) {
       return false;

@@ -1,6 +1,6 @@
 /**
- * What sources of kernel tables share: the kernel tells nobody what happens there, so they are
- * looked at again and again.
+ * Shared code for the xt_recent and nftables sources, which must poll because the kernel sends no
+ * change events. Start with {@link PollSchedule} and {@link Reporter}.
  */
 @NullMarked
 package io.ssyncd.source.polled;

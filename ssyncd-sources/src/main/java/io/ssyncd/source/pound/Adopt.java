@@ -1,9 +1,11 @@
 package io.ssyncd.source.pound;
 
-/** What becomes of sessions that a Pound has when its node begins to lead. */
+/**
+ * The policy for sessions that the local Pound already holds when this member becomes the leader.
+ */
 public enum Adopt {
-  /** Those that the cluster does not know, or knows older, are taken into it. */
+  /** Replicates the local sessions that the cluster lacks or has in an older version. */
   NEWER,
-  /** They stay in that Pound and are counted, until their clients come again. */
+  /** Only counts the local sessions. Each one is replicated when its client next uses it. */
   NEVER
 }

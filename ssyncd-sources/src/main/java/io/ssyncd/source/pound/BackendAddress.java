@@ -4,18 +4,17 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Optional;
 
-/** IP addresses as text, in any of their forms. Never asks a name server. */
+/** Parses IPv4 and IPv6 address literals without any DNS lookup. */
 final class BackendAddress {
   private static final int MAX_CHARS = 64;
 
   private BackendAddress() {}
 
   /**
-   * The address behind a text: IPv4 in four decimal parts, or IPv6 in any form. An IPv4-mapped one
-   * counts as the IPv4 address, as which Pound announces it; a zone ({@code %eth0}) is left out,
-   * for Pound announces none.
+   * Parses a dotted-decimal IPv4 address or any IPv6 literal. To match what Pound reports, an
+   * IPv4-mapped address becomes an IPv4 address and a zone such as {@code %eth0} is removed.
    *
-   * @return empty if it is a name, or anything else
+   * @return empty if the text is not an IP address
    */
   static Optional<InetAddress> parse(String text) {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
@@ -55,10 +54,10 @@ final class BackendAddress {
       return Optional.empty();
     }
     try {
-      // What has a colon is a literal to Java: parsed or refused, and never looked up.
+      // Java treats text with a colon as an IPv6 literal, so this call never does a DNS lookup.
       return Optional.of(InetAddress.getByName(plain));
     } catch (UnknownHostException e) {
-      return Optional.empty(); // no address: that is the answer
+      return Optional.empty(); // The text is not a valid IPv6 address.
     }
   }
 

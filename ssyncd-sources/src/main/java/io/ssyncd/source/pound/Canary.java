@@ -8,24 +8,26 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A session that no client can have, written before a dump: a Pound whose dump does not show it
- * does not tell us anything any more. Its last access is 1970, so that Pound's next sweep removes
- * it. Whatever is heard of canaries, ours or another node's, is nobody's session.
+ * Creates a dummy session that is written to Pound before a dump. If the dump lacks this session,
+ * Pound has stopped sending session events. The last access is in 1970, so Pound's next expiry
+ * sweep removes the session. Canary sessions from any member are never replicated.
  */
 final class Canary {
-  /** Starts with a control character, which no header, cookie or URL has. */
+  /**
+   * The key prefix starts with a control character, which cannot occur in a real header, cookie or
+   * URL.
+   */
   private static final Bytes PREFIX =
       Bytes.of("\u0001ssyncd-canary-".getBytes(StandardCharsets.US_ASCII));
 
-  /** Pound goes by the backend's position, and only logs this. */
+  /** A placeholder address. Pound selects the backend by its position and only logs the address. */
   private static final Bytes ADDRESS = Bytes.utf8("0.0.0.0");
 
-  /** 0 would mean now. */
+  /** One second after 1970 began, because Pound interprets 0 as the current time. */
   private static final long LAST_ACCESS_MS = 1000;
 
   private Canary() {}
 
-  /** Whether that is the key of a canary. */
   static boolean is(HttpKey key) {
     Bytes bytes = key.key();
     if (bytes.length() < PREFIX.length()) {
@@ -40,10 +42,10 @@ final class Canary {
   }
 
   /**
-   * A canary of its own for one dump, for a service whose sessions Pound sweeps.
+   * Creates the canary for one dump, in the first service that has sticky sessions and a backend.
    *
-   * @param number tells it from earlier ones that are still there
-   * @return empty if the farm keeps no sessions
+   * @param number distinguishes this canary from earlier ones that are still in Pound
+   * @return empty if the farm has no such service
    */
   static Optional<HttpSession> of(FarmConfig farm, String name, long number) {
     for (int l = 0; l < farm.listeners().size(); l++) {

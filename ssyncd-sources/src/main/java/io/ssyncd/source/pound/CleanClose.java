@@ -8,17 +8,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Leaves a Pound in such a way that it goes on telling the next one who connects. One that fails to
- * send turns its notifications off for good (2.8a.15, {@code send_action}); so it must never have
- * anything to send to a connection that is gone:
+ * Disconnects from Pound so that Pound still sends events to the next client. After a failed send,
+ * Pound 2.8a.15 disables its events permanently ({@code send_action}), so it must never send to a
+ * closed connection. The steps are:
  *
  * <ol>
- *   <li>a second connection makes it stop telling; it has taken the connection once it has taken a
- *       frame from it;
- *   <li>what it told on the first until then is read until it is quiet;
- *   <li>our end of the first is closed for output; Pound closes its own, which is seen here, so
- *       that the next connection cannot overtake this in Pound;
- *   <li>the same with the second.
+ *   <li>Open a second connection, which stops Pound's events. Pound has accepted it once it has
+ *       read a frame from it.
+ *   <li>Drain the first connection until it is quiet.
+ *   <li>Half-close the first connection and wait for Pound to close its end, so that a new
+ *       connection cannot overtake the close.
+ *   <li>Close the second connection in the same way.
  * </ol>
  */
 final class CleanClose {
@@ -30,7 +30,9 @@ final class CleanClose {
   private final PoundLinkConfig config;
   private final ByteBuffer scratch;
 
-  /** With a direct buffer for what is thrown away. */
+  /**
+   * @param scratch a direct buffer for discarded input
+   */
   CleanClose(Path path, Peer peer, PoundLinkConfig config, ByteBuffer scratch) {
     this.scratch = scratch;
     this.path = path;
@@ -39,11 +41,12 @@ final class CleanClose {
   }
 
   /**
-   * Ends the connection; closes the socket in any case. Called by the thread that reads it; takes
-   * about as long as {@link PoundLinkConfig#drainQuiet}, at most thrice {@link
+   * Disconnects gracefully, and always closes the socket. Called on the reader thread. Usually
+   * takes about {@link PoundLinkConfig#drainQuiet}, and at most three times {@link
    * PoundLinkConfig#closeTimeout}.
    *
-   * @param cut whether Pound waits for the rest of a frame: it would take it from any connection
+   * @param cut whether a frame was only partly sent; Pound would then read data from any connection
+   *     as the rest of that frame
    */
   void end(PoundSocket first, boolean cut) {
     try (first) {
@@ -76,7 +79,7 @@ final class CleanClose {
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
     if (second.write(marker) == 0) {
-      return; // Pound does not read: it does not send either
+      return; // A Pound that is not reading is not sending either, so there is nothing to drain.
     }
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     long quietSince = 0;
@@ -84,7 +87,7 @@ final class CleanClose {
       int told = drain(first, TICK_MS);
       int toldSecond = drain(second, 0);
       if (told < 0 || toldSecond < 0) {
-        return; // Pound closed it, or died
+        return; // Pound has closed the connection or exited.
       }
       OptionalInt unsent = second.queue().unsent();
       long now = System.nanoTime();
@@ -98,7 +101,7 @@ final class CleanClose {
     }
   }
 
-  /** Waits for Pound to close its end. */
+  /** Shuts down the socket's output, and waits for Pound to close its end. */
   private void part(PoundSocket socket) throws IOException {
     socket.endOutput();
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
@@ -112,7 +115,10 @@ final class CleanClose {
         config.farm());
   }
 
-  /** Reads what there is and throws it away: how many bytes, or -1 at the end. */
+  /**
+   * Reads and discards available input. Returns the number of bytes, or -1 at the end of the
+   * stream.
+   */
   private int drain(PoundSocket socket, int waitMs) throws IOException {
     if (socket.queue().await(waitMs) == 0) {
       return 0;

@@ -5,15 +5,15 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * A line of a pound.cfg that says something. Texts have a character for each byte (ISO-8859-1).
+ * One line of a pound.cfg. Strings have one character per byte (ISO-8859-1).
  *
- * @param file where it is, which may be an included file
- * @param number its line there, from 1 on
- * @param directive its first word
- * @param rest what follows, without the blanks before it; those behind it stay
+ * @param file the file that contains the line, which may be an included file
+ * @param number the line number, starting at 1
+ * @param directive the first word
+ * @param rest the text after the directive, without leading but with trailing whitespace
  */
 record ConfigLine(Path file, int number, String directive, String rest) {
-  /** A line of text; blank ones and comments have an empty directive. */
+  /** Parses a line. Blank lines and comments get an empty directive. */
   static ConfigLine of(Path file, int number, String text) {
     int from = skipBlanks(text, 0);
     int to = from;
@@ -27,17 +27,20 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return new ConfigLine(file, number, directive, rest);
   }
 
-  /** The directive in lower case, for Pound does not mind. */
+  /** Returns the directive in lower case, because Pound's directives are case-insensitive. */
   String name() {
     return directive.toLowerCase(Locale.ROOT);
   }
 
-  /** The line as anybody else would write it who means the same. */
+  /**
+   * Returns the line with a lower-case directive and normalised surrounding whitespace, for
+   * comparisons.
+   */
   String normal() {
     return name() + " " + value();
   }
 
-  /** What follows the directive, without the blanks behind it. */
+  /** Returns the text after the directive, without trailing whitespace. */
   String value() {
     int to = rest.length();
     while (to > 0 && isBlank(rest.charAt(to - 1))) {
@@ -46,14 +49,13 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return rest.substring(0, to);
   }
 
-  /** Checks that nothing follows. */
   void requireAlone() throws FarmConfigException {
     if (!value().isEmpty()) {
       throw wrong(directive + " takes no argument");
     }
   }
 
-  /** The single word that follows. */
+  /** Returns the argument, which must be exactly one word. */
   String word() throws FarmConfigException {
     String word = value();
     if (word.isEmpty() || word.indexOf(' ') >= 0 || word.indexOf('\t') >= 0) {
@@ -62,7 +64,7 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return word;
   }
 
-  /** What stands between the first double quote and the last. */
+  /** Returns the argument without its enclosing double quotes, which are required. */
   String quoted() throws FarmConfigException {
     String text = value();
     if (text.length() < 3 || !text.startsWith("\"") || !text.endsWith("\"")) {
@@ -71,7 +73,10 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return text.substring(1, text.length() - 1);
   }
 
-  /** A number as Pound takes it: without a plus sign or leading zeros. */
+  /**
+   * Parses the argument as an integer in the given range. As in Pound, a plus sign or a leading
+   * zero is invalid.
+   */
   int number(int least, int most) throws FarmConfigException {
     String text = value();
     try {
@@ -85,12 +90,15 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     throw wrong(directive + " must be between " + least + " and " + most);
   }
 
-  /** A 0 or a 1. */
+  /** Parses the argument, which must be 0 or 1. */
   boolean flag() throws FarmConfigException {
     return number(0, 1) == 1;
   }
 
-  /** Whether a 1 follows; for lines that another release of Pound may write otherwise. */
+  /**
+   * Returns whether the argument is 1. Accepts any other argument, because other Pound releases may
+   * use a different syntax.
+   */
   boolean isOne() {
     return value().equals("1");
   }
@@ -99,12 +107,12 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return new FarmConfigException(place() + ": " + what);
   }
 
-  /** {@code file:line}. */
+  /** Returns {@code file:line}, for error messages. */
   String place() {
     return file + ":" + number;
   }
 
-  /** A text of this file, read as UTF-8. */
+  /** Decodes text that was read as ISO-8859-1 again, as UTF-8. */
   static String utf8(String text) {
     return new String(text.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
@@ -117,7 +125,7 @@ record ConfigLine(Path file, int number, String directive, String rest) {
     return at;
   }
 
-  /** Only these two are blanks to Pound. */
+  /** Pound treats only spaces and tabs as whitespace. */
   private static boolean isBlank(char c) {
     return c == ' ' || c == '\t';
   }

@@ -23,37 +23,37 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lines of a pound.cfg, those of included files in their place. {@code Include} and {@code
- * IncludeDir} may stand wherever a line may (Pound up to 2.8a.13; later ones refuse them).
+ * Reads the lines of a pound.cfg, and expands {@code Include} and {@code IncludeDir} wherever they
+ * appear. Pound supports these directives up to 2.8a.13.
  *
- * <p>A path in them that is not absolute is taken from the directory of the file that was asked
- * for: Pound takes it from its working directory, which nobody else knows.
- *
- * <p>As for Pound, a line ends before its first carriage return.
+ * <p>Relative paths are resolved against the main file's directory, because Pound's working
+ * directory is unknown. As in Pound, a line ends at its first carriage return.
  */
 final class ConfigLines {
-  /** The largest file, in bytes. */
   static final int MAX_FILE_BYTES = 4 * 1024 * 1024;
 
-  /** All files together, in bytes. */
+  /** The size limit for the main file and all included files together. */
   static final int MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 
-  /** The most files in all, one counted as often as it is included. */
+  /** The maximum number of files read. A file counts each time it is included. */
   static final int MAX_FILES = 1000;
 
-  /** The most files of one directory, as in Pound. */
+  /** The maximum number of files in one {@code IncludeDir}, the same limit as in Pound. */
   static final int MAX_DIRECTORY_FILES = 200;
 
-  /** How deep files include files, as in Pound. */
+  /** The maximum nesting depth of includes, the same limit as in Pound. */
   static final int MAX_DEPTH = 99;
 
-  /** How many links may lead to each other. */
+  /** The maximum length of a chain of symbolic links. */
   private static final int MAX_LINKS = 8;
 
   /** Pound reads lines into a buffer of 4,096 bytes. */
   static final int MAX_LINE_BYTES = 4095;
 
-  /** What matters to sessions; other lines may hold secrets. */
+  /**
+   * The directives that affect sessions. Other lines are not retained, because they may contain
+   * secrets.
+   */
   private static final Set<String> MATTERS =
       Set.of(
           ("name user ignorecase listenhttp listenhttps service end address port url orurls"
@@ -74,7 +74,9 @@ final class ConfigLines {
     open(file, file.toString());
   }
 
-  /** The next line that says something; null at the end. */
+  /**
+   * Returns the next line that is not blank, a comment or an include directive, or null at the end.
+   */
   @Nullable ConfigLine next() throws FarmConfigException {
     while (!files.isEmpty()) {
       Open file = files.element();
@@ -102,12 +104,17 @@ final class ConfigLines {
     return newest;
   }
 
-  /** When any of the files was last changed, be it by a copy that keeps an older time. */
+  /**
+   * Returns the latest mtime or ctime of the files read. The ctime reveals a copy that preserved an
+   * old mtime.
+   */
   Instant newestChange() {
     return changed;
   }
 
-  /** All lines so far that matter to sessions, as a file that includes no others. */
+  /**
+   * Returns the lines read so far that affect sessions, as one configuration file without includes.
+   */
   String said() {
     return said.toString();
   }
@@ -120,7 +127,7 @@ final class ConfigLines {
     }
     file.at = to + 1;
     file.line++;
-    // One character a byte: whatever is in the file, it can be read.
+    // ISO-8859-1 maps each byte to one character, so decoding cannot fail.
     String text = new String(file.content, from, to - from, StandardCharsets.ISO_8859_1);
     String place = file.path + ":" + file.line;
     if (text.length() > MAX_LINE_BYTES) {
@@ -155,7 +162,9 @@ final class ConfigLines {
     try (InputStream in = Files.newInputStream(file)) {
       modified(file);
       content = in.readNBytes(MAX_FILE_BYTES + 1);
-      modified(file); // it may have been written meanwhile
+      modified(
+          file); // The times are read again because the file may have been modified during the
+                 // read.
     } catch (IOException e) {
       throw new FarmConfigException(from + ": " + file + " cannot be read: " + reason(e));
     }
@@ -174,7 +183,10 @@ final class ConfigLines {
     files.push(new Open(file, content));
   }
 
-  /** What makes Pound read something else than an editor shows; null if nothing does. */
+  /**
+   * Describes an encoding or line ending that Pound cannot read correctly. Returns null if there is
+   * no such problem.
+   */
   private static @Nullable String objection(byte[] content) {
     if (begins(content, 0xff, 0xfe) || begins(content, 0xfe, 0xff)) {
       return "is encoded in UTF-16, which Pound cannot read; save the file as UTF-8 without a"
@@ -227,7 +239,7 @@ final class ConfigLines {
     } catch (IOException | DirectoryIteratorException e) {
       throw line.wrong(directory + " cannot be read: " + reason(e));
     }
-    // The last one opened is read first.
+    // Sort in reverse, because open files form a stack and the last one opened is read first.
     included.sort(Comparator.comparing(ConfigLines::nameBytes, Arrays::compareUnsigned).reversed());
     for (Path file : included) {
       open(file, line.place());
@@ -258,7 +270,10 @@ final class ConfigLines {
     links(path.toAbsolutePath(), 0);
   }
 
-  /** A link anywhere on the way may have led to another file until it was changed. */
+  /**
+   * Includes the ctime of every symbolic link in the path, because changing a link can replace the
+   * configuration.
+   */
   private void links(Path path, int followed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
       if (Files.isSymbolicLink(part) && followed < MAX_LINKS) {

@@ -5,9 +5,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a Pound told of nothing when it was asked last, and when to ask again. It may have been
- * heard wrong; and each time that it is asked leaves a session of ours in it until its next sweep:
- * so it is asked again, and less and less often. Thread-safe.
+ * Tracks a Pound process that sends no session events, and schedules rechecks because the diagnosis
+ * may be wrong. Rechecks back off, since each one leaves a dummy session in Pound until its next
+ * expiry sweep. Thread-safe.
  */
 final class DeafVerdict {
   private final Backoff pauses;
@@ -20,9 +20,9 @@ final class DeafVerdict {
   }
 
   /**
-   * A dump of that process told of nothing.
+   * Records that a dump from the process returned no events.
    *
-   * @return in how many dumps, one after the other
+   * @return the number of consecutive such dumps
    */
   synchronized int passed(PeerProcess on, long nowNanos) {
     dumps = on.equals(process) ? dumps + 1 : 1;
@@ -34,13 +34,15 @@ final class DeafVerdict {
     return dumps;
   }
 
-  /** It was heard. */
+  /** Resets the backoff after Pound was shown to send events. */
   synchronized void lifted() {
     process = null;
     dumps = 0;
   }
 
-  /** How long to wait before that process is asked again; zero if it may be asked at once. */
+  /**
+   * Returns how long to wait before checking the process again, or zero if it may be checked now.
+   */
   synchronized Duration pause(PeerProcess of, long nowNanos) {
     boolean waits = of.equals(process) && againNanos - nowNanos > 0;
     return waits ? Duration.ofNanos(againNanos - nowNanos) : Duration.ZERO;

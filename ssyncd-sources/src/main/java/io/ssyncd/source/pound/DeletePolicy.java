@@ -8,12 +8,12 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a deletion that Pound told is worth: one at its time is made at once, an earlier one is
- * held, and when a service has lost all its sessions early, none of them is deleted: then it is
- * this balancer that cannot reach the backends. Not thread-safe.
+ * Decides when to replicate a session deletion that Pound reports. A normal expiry is replicated
+ * immediately, and an early deletion is delayed. If a service loses all its sessions early, none is
+ * deleted, because this balancer probably cannot reach the backends. Not thread-safe.
  */
 final class DeletePolicy {
-  /** Pound's timestamps and the clock's error are in whole seconds. */
+  /** Allows for rounding, because Pound's timestamps and the clock offset are in whole seconds. */
   private static final long ROUNDING_MS = 1_000;
 
   private final PoundLink link;
@@ -25,11 +25,11 @@ final class DeletePolicy {
   }
 
   /**
-   * Takes a deletion of a session that the mirror does not hold any more. When all that were told
-   * together are taken, {@link #settle} follows.
+   * Handles the deletion of a session that was already removed from the {@link Mirror}. Call {@link
+   * #settle} after each batch of deletions.
    *
-   * @param last as Pound told of it before; null if it never did
-   * @return whether to tell the cluster now
+   * @param last the session as Pound last reported it, or null if unknown
+   * @return whether to replicate the deletion now
    */
   boolean take(HttpKey key, @Nullable HttpSession last) {
     HostClock clock = link.config().clock();
@@ -44,9 +44,9 @@ final class DeletePolicy {
   }
 
   /**
-   * Whether steps of the clock since the session's last use may have made Pound's sweep expire it
-   * early. That message does not differ from any other deletion. Such a session stays in the
-   * cluster until {@link ExpirySweep} removes it.
+   * Returns whether forward clock steps may have made Pound expire the session early. Pound reports
+   * that like any other deletion. Such a session stays in the cluster until {@link ExpirySweep}
+   * removes it.
    */
   private boolean mayHaveExpiredByStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
     long ttlMs = link.farm().ttlMs(key);
@@ -58,7 +58,9 @@ final class DeletePolicy {
     return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
   }
 
-  /** Drops what is held of this session's service if the service lost all its sessions. */
+  /**
+   * Discards the pending deletions of the key's service if that service has lost all its sessions.
+   */
   void settle(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
     if (held.waiting(service) > 0 && emptied(key, service)) {
@@ -67,8 +69,9 @@ final class DeletePolicy {
   }
 
   /**
-   * Whether a service lost all its sessions, and not just its only one: all backends on which any
-   * were. One session that is deleted by hand from a service of several backends is no such case.
+   * Returns whether the service is empty after a mass deletion: several sessions were deleted, or
+   * the deletions cover every enabled backend. Deleting the only session of a service with several
+   * backends does not count.
    */
   private boolean emptied(HttpKey key, Mirror.ServiceId service) {
     if (link.mirror().size(service) > 0) {

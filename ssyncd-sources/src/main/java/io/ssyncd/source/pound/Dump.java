@@ -1,33 +1,45 @@
 package io.ssyncd.source.pound;
 
 /**
- * A dump that has come to its end.
+ * The result of a completed session dump from Pound.
  *
- * @param generation its number on this link, rising
- * @param end how its end was found
- * @param liveness whether this Pound still tells what happens
- * @param atNanos when, by {@link System#nanoTime()}
+ * @param generation the dump's sequence number on this link
+ * @param end how the end of the dump was detected
+ * @param liveness whether Pound still sends session events
+ * @param atNanos when the dump ended, by {@link System#nanoTime()}
  */
 public record Dump(long generation, End end, Liveness liveness, long atNanos) {
-  /** How the end of a dump was found; a dump has no end mark. */
+  /** The way in which the end of a dump was detected. Pound sends no end marker. */
   public enum End {
-    /** Pound took a frame that was sent after it had taken the request: nothing is missing. */
+    /**
+     * Pound read a marker frame that was sent after it had read the dump request, so the dump is
+     * complete.
+     */
     MARKER,
-    /** Nothing came for a while; a slow Pound may still be about to send. */
+    /** No data arrived for a while. The dump may be incomplete if Pound is slow. */
     QUIET
   }
 
-  /** Whether a Pound tells what happens. */
+  /** The result of checking whether Pound sends session events. */
   public enum Liveness {
-    /** It told of a session written just before the dump. */
+    /** Pound reported the dummy session that was written just before the dump. */
     LIVE,
-    /** It told something, or no session could be written; so what is absent proves nothing. */
+    /**
+     * The check was inconclusive: Pound sent only other sessions, or no dummy session could be
+     * written. A session that is missing from this dump may still exist.
+     */
     UNPROVEN,
-    /** It kept silent about the session written just before: it hears, but does not tell. */
+    /**
+     * Pound did not report the dummy session that was written before the dump. Pound reads requests
+     * but sends no events.
+     */
     DEAF
   }
 
-  /** Whether what is absent in it is absent in Pound. */
+  /**
+   * Returns whether Pound was shown to send events, so that a session's absence from this dump is
+   * meaningful.
+   */
   public boolean proves() {
     return liveness == Liveness.LIVE;
   }

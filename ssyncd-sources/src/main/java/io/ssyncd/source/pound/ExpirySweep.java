@@ -8,14 +8,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds sessions that outlived TTL, thinning interval and the longest wait for Pound's sweep, see
- * {@link PoundLinkConfig.Expiry}: no Pound will delete them any more, for the one that held them
- * died, or its notice was lost. Sessions of services that the farm has no longer wait for them to
- * come back, see {@link FarmFile#absentMs}. So do all while nobody knows what Pound has read, and
- * what that Pound holds does not expire here then. Without a configuration nothing does.
+ * Finds replicated sessions that no Pound will delete, because their Pound died or its deletion
+ * event was lost. A session qualifies after its TTL, plus the refresh throttling interval, plus the
+ * grace period in {@link PoundLinkConfig.Expiry}.
+ *
+ * <p>If the service no longer exists or Pound's running configuration is unknown, {@link
+ * FarmFile#absentMs} replaces the TTL. With an unknown running configuration, sessions that Pound
+ * still holds do not expire. Without any configuration, nothing expires.
  */
 final class ExpirySweep {
-  /** The most removals of one look; the rest waits for the next. */
+  /** The maximum number of sessions that one sweep deletes. The rest wait for the next sweep. */
   static final int MAX_REMOVALS = 10_000;
 
   private final FarmFile farm;
@@ -31,12 +33,17 @@ final class ExpirySweep {
     this.nowMs = config.clock().clusterMillis();
   }
 
-  /** How many only look outlived, or may, because the clock was set forward. */
+  /**
+   * Returns how many sessions were kept because a forward clock step may have made them look
+   * expired.
+   */
   int spared() {
     return spared;
   }
 
-  /** The keys of those among the table's records, at most {@link #MAX_REMOVALS}. */
+  /**
+   * Returns the keys of the expired sessions among {@code records}, at most {@link #MAX_REMOVALS}.
+   */
   List<HttpKey> outlived(List<SessionRecord> records) {
     List<HttpKey> keys = new ArrayList<>();
     for (SessionRecord record : records) {
@@ -51,14 +58,20 @@ final class ExpirySweep {
     return keys;
   }
 
-  /** False if Pound has since reported a use, which may not have reached the table yet. */
+  /**
+   * Returns false if Pound has reported a more recent use of the session, which may not be
+   * replicated yet.
+   */
   boolean stillOutlived(HttpKey key) {
     HttpKey here = here(key);
     HttpSession told = here == null ? null : mirror.get(here);
     return told == null || farm.running() != null && outlived(told);
   }
 
-  /** The key that Pound knows a session by; null if it has no place there. */
+  /**
+   * Converts a replicated key to the key in the local Pound. Returns null if the farm has no
+   * matching service.
+   */
   @Nullable HttpKey here(HttpKey key) {
     PoundFarm read = farm.running();
     return read == null ? key : read.positions(key);

@@ -14,25 +14,24 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a farm's pound.cfg says of its listeners, services and backends. Positions in these lists
- * are the ids in Pound's frames (Pound 2.8a.15): listeners of HTTP and HTTPS counted together,
- * services within their listener, backends within their service with its redirects counted in and
- * {@code Emergency} left out. What is disabled keeps its place. Immutable.
+ * The listeners, services and backends in a farm's pound.cfg. List positions are the IDs in the
+ * frames of Pound 2.8a.15. HTTP and HTTPS listeners are numbered together, services within their
+ * listener, and backends within their service. Redirects and disabled items have a position, but
+ * {@code Emergency} backends do not. Immutable.
  *
  * @param file the file that was read
- * @param name the farm's name as Pound has it, blanks and quotes around it included: so it names
- *     its socket; empty without one
- * @param user whose Pound's worker is; empty for that of whoever started it
- * @param listeners in their order
- * @param globalSessions whether services outside of listeners keep sessions: their live events come
- *     as listener 0, service 0, and they can neither be dumped nor written
- * @param newestModification when the file, one that it includes, or the directory of an IncludeDir
- *     was last changed, by its modification time: a copy that keeps an old time goes unnoticed
- * @param digest SHA-256 in hexadecimal over what matters to sessions, to compare members by: ports
- *     of listeners; names of services and which requests they take; type, ID and TTL of their
- *     sessions, and the backends of these
- * @param unknownDirectives {@code file:line: directive} of the first {@link #MAX_UNKNOWN} that
- *     Pound 2.8a.15 does not know; they were passed over, as versions differ
+ * @param name the farm's name exactly as Pound uses it in its socket name, including blanks and
+ *     quotes; empty if not set
+ * @param user the user of Pound's worker process; empty if not set
+ * @param listeners the listeners in file order
+ * @param globalSessions whether services outside any listener have sticky sessions; their events
+ *     arrive as listener 0, service 0, and they cannot be dumped or written
+ * @param newestModification the latest mtime of the file, its included files and its IncludeDir
+ *     directories
+ * @param digest a hexadecimal SHA-256 that members compare; it covers listener ports, service names
+ *     and request patterns, session type, ID and TTL, and the backends of services with sessions
+ * @param unknownDirectives {@code file:line: directive} for the first {@link #MAX_UNKNOWN}
+ *     directives that Pound 2.8a.15 does not know; they are ignored, because Pound versions differ
  */
 public record FarmConfig(
     Path file,
@@ -44,7 +43,7 @@ public record FarmConfig(
     String digest,
     List<String> unknownDirectives) {
 
-  /** How many directives that Pound does not know are listed. */
+  /** The maximum number of unknown directives that are listed. */
   public static final int MAX_UNKNOWN = 20;
 
   public FarmConfig {
@@ -55,8 +54,8 @@ public record FarmConfig(
   /**
    * A ListenHTTP or ListenHTTPS block.
    *
-   * @param name its address and port, for Pound gives it no other
-   * @param services in their order
+   * @param name the address and port, because listeners have no name in Pound
+   * @param services the services in file order
    */
   public record Listener(String name, List<Service> services) {
     public Listener {
@@ -67,23 +66,26 @@ public record FarmConfig(
   /**
    * A Service block of a listener.
    *
-   * @param name as written; empty without one
-   * @param type how sessions are told apart; NONE if it keeps none
-   * @param ttl how long an unused session lives; zero if it keeps none
-   * @param backends in their order
+   * @param name the configured name, or an empty string
+   * @param type the session type; NONE without sticky sessions
+   * @param ttl the lifetime of an idle session; zero without sticky sessions
+   * @param backends the backends in file order
    */
   public record Service(String name, SessionType type, Duration ttl, List<Backend> backends) {
     public Service {
       backends = List.copyOf(backends);
     }
 
-    /** Whether there are sessions here: a type, and a TTL above zero. */
+    /**
+     * Returns whether the service has sticky sessions, which requires a session type and a positive
+     * TTL.
+     */
     public boolean keepsSessions() {
       return type != SessionType.NONE && !ttl.isNegative() && !ttl.isZero();
     }
   }
 
-  /** What a backend is known by. */
+  /** The form of a backend's address in pound.cfg. */
   public enum BackendKind {
     /** An IP address. */
     NUMERIC,
@@ -91,21 +93,25 @@ public record FarmConfig(
     NAMED,
     /** The path of a UNIX socket. */
     SOCKET,
-    /** Nothing: a Redirect line, which takes a place as well. */
+    /** A Redirect line, which has no address but occupies a backend position. */
     REDIRECT
   }
 
   /**
-   * A BackEnd block, or a Redirect line.
+   * A BackEnd block or a Redirect line.
    *
-   * @param address as written; for a redirect {@code (UNKNOWN)}, as Pound announces it
+   * @param address the configured address; for a redirect {@code (UNKNOWN)}, which is what Pound
+   *     reports
    * @param port 0 for a socket or a redirect
-   * @param disabled whether it is marked so
+   * @param disabled whether the file marks the backend as disabled
    */
   public record Backend(BackendKind kind, String address, int port, boolean disabled) {
     static final Backend REDIRECT = new Backend(BackendKind.REDIRECT, "(UNKNOWN)", 0, false);
 
-    /** Pound announces a socket by the first byte of its sockaddr_un: its family, 1. */
+    /**
+     * Pound reports a Unix socket backend's address as the first byte of its {@code sockaddr_un},
+     * which is the address family 1.
+     */
     private static final String SOCKET_FAMILY = "\u0001";
 
     static Backend of(String address, int port, boolean disabled) {
@@ -117,9 +123,9 @@ public record FarmConfig(
     }
 
     /**
-     * Whether Pound announces this backend so. A name fits any IP address, and the position alone
-     * decides: what Pound got for it when it started cannot be known later, and a write at failover
-     * must not wait for a name server, nor fail without one.
+     * Returns whether an address that Pound reported can belong to this backend. A host name
+     * matches any IP address, because Pound's DNS result at startup is unknown and a failover must
+     * not depend on DNS.
      */
     public boolean isAnnouncedAs(Bytes announced) {
       String text = announced.latin1();
@@ -137,25 +143,24 @@ public record FarmConfig(
   }
 
   /**
-   * Reads a pound.cfg and what it includes.
+   * Reads a pound.cfg and its included files.
    *
-   * @throws FarmConfigException if it cannot be read, or Pound would not start with it
+   * @throws FarmConfigException if the file is unreadable, or Pound would not start with it
    */
   public static FarmConfig read(Path file) throws FarmConfigException {
     return new FarmConfigReader(file).read().config();
   }
 
   /**
-   * Reads a farm's pound.cfg and what it includes, and refuses that of another farm: its ids mean
-   * something else.
+   * Reads a pound.cfg and its included files, and checks that it belongs to the given farm.
    *
-   * @throws FarmConfigException also if the file names no farm, or not this one
+   * @throws FarmConfigException if the file is unreadable or invalid, or does not name this farm
    */
   public static FarmConfig read(Path file, String farm) throws FarmConfigException {
     return PoundFarm.read(file, farm).config();
   }
 
-  /** The service that a key belongs to; null if there is none. */
+  /** Returns the service at the key's listener and service positions, or null if there is none. */
   public @Nullable Service service(HttpKey key) {
     if (key.listener() >= listeners.size()) {
       return null;
@@ -164,7 +169,10 @@ public record FarmConfig(
     return key.service() < services.size() ? services.get((int) key.service()) : null;
   }
 
-  /** How long an unused session of that key lives; empty if its service keeps none. */
+  /**
+   * Returns the session TTL of the key's service, or empty if the service is unknown or has no
+   * sticky sessions.
+   */
   public Optional<Duration> ttl(HttpKey key) {
     Service service = service(key);
     return service != null && service.keepsSessions()
@@ -173,11 +181,11 @@ public record FarmConfig(
   }
 
   /**
-   * Why a session may not be written to a Pound with this configuration: some of these kill its
-   * worker, the others send a client to a backend that is not his.
+   * Returns why a session must not be written to a Pound with this configuration. Such a write
+   * could crash Pound's worker or send a client to the wrong backend.
    *
    * @param nowMs wall-clock milliseconds since 1970
-   * @return empty if it may
+   * @return empty if the session may be written
    */
   public Optional<Reason> refusal(HttpSession session, long nowMs) {
     Optional<Reason> misplaced = misplacement(session);
@@ -191,14 +199,17 @@ public record FarmConfig(
     if (!FrameEncoder.fits(session.key().key())) {
       return Optional.of(Reason.KEY_SIZE);
     }
-    // Pound drops a session at its sweep when lastAccess < now - TTL, in whole seconds.
+    // Pound expires a session when lastAccess < now - TTL, compared in whole seconds.
     return Math.floorDiv(session.lastAccessMs(), 1000L)
             < Math.floorDiv(nowMs, 1000L) - service.ttl().toSeconds()
         ? Optional.of(Reason.EXPIRED)
         : Optional.empty();
   }
 
-  /** Why the positions of a session mean nothing here, or another backend; empty if they do. */
+  /**
+   * Returns why the session's listener, service or backend position does not match this
+   * configuration, or empty if all match.
+   */
   Optional<Reason> misplacement(HttpSession session) {
     HttpKey key = session.key();
     if (key.listener() >= listeners.size()) {

@@ -1,10 +1,13 @@
 package io.ssyncd.source.pound;
 
-/** A pound.cfg that cannot be read; the message is {@code file:line: what}. */
+/**
+ * Thrown if a pound.cfg is unreadable or invalid. The message has the form {@code file:line:
+ * problem}.
+ */
 public final class FarmConfigException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** With file, line and what is wrong there. */
+  /** Creates an exception whose message gives the file, the line and the problem. */
   public FarmConfigException(String message) {
     super(message);
   }

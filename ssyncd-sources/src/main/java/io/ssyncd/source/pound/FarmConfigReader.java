@@ -15,11 +15,10 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the blocks of a pound.cfg that give ids their meaning, by the grammar of Pound 2.8a.15: a
- * directive a line, blocks closed by {@code End}. Directives that do not matter here are passed
- * over. One that opens or closes a block, or takes a backend's place, has to be where it belongs:
- * if not, an End is missing or was taken for another block's, and positions cannot be trusted. Used
- * once.
+ * Parses the listener, service and backend blocks of a pound.cfg, using the grammar of Pound
+ * 2.8a.15: one directive per line, and blocks closed by {@code End}. Irrelevant directives are
+ * skipped. A misplaced structural directive is an error, because the positions that identify
+ * services and backends would be unreliable. An instance parses one file.
  */
 final class FarmConfigReader {
   private static final Set<String> STRUCTURE =
@@ -46,14 +45,14 @@ final class FarmConfigReader {
   private final List<ServiceNames> names = new ArrayList<>();
   private final List<Backend> globalBackends = new ArrayList<>();
 
-  /** Whether patterns of URLs are in any case, from here on. */
+  /** The current global IgnoreCase setting, which applies to the URL patterns of later services. */
   private boolean anyCase;
 
-  /** A Service block, and what it and its backends are known by. */
+  /** A parsed Service block, with the strings that identify the service and its backends. */
   private record Described(
       Service service, boolean disabled, String requests, List<String> backends) {}
 
-  /** What a Session block says. */
+  /** The settings of a Session block in pound.cfg. */
   private record Persistence(SessionType type, int ttlSeconds, String id) {
     static final Persistence NONE = new Persistence(SessionType.NONE, 0, "");
   }
@@ -98,7 +97,7 @@ final class FarmConfigReader {
     return new PoundFarm(config, names, globalBackends, lines.said(), lines.newestChange());
   }
 
-  /** Blanks at its end are a part of it, for Pound too. */
+  /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */
   private static String farmName(ConfigLine line) throws FarmConfigException {
     try {
       return Scope.farm(ConfigLine.utf8(line.rest())).name();
@@ -152,7 +151,8 @@ final class FarmConfigReader {
           backends.add(redirect(line));
           known.add(ServiceNames.of(Backend.REDIRECT, line.normal()));
         }
-        case "emergency" -> backend(line); // has no position
+        case "emergency" ->
+            backend(line); // An Emergency backend has no position, so it is not added to the list.
         case "session" -> {
           if (sessions.type() != SessionType.NONE) {
             throw line.wrong("a second Session is not allowed in the " + opened(block));
@@ -196,7 +196,7 @@ final class FarmConfigReader {
     return backend;
   }
 
-  /** A line {@code Redirect "URL"}, with an HTTP status before the URL or without. */
+  /** Parses a line {@code Redirect "URL"}, with an optional HTTP status before the URL. */
   private static Backend redirect(ConfigLine line) throws FarmConfigException {
     String rest = line.rest();
     boolean status = rest.length() > 3 && REDIRECT_STATUS.contains(rest.substring(0, 3));
@@ -248,7 +248,7 @@ final class FarmConfigReader {
         .orElseThrow(() -> line.wrong("Type must be IP, COOKIE, URL, PARM, BASIC or HEADER"));
   }
 
-  /** Its patterns, of which a request has to fit one. */
+  /** Parses an OrURLs block, and returns its patterns sorted and joined by "or". */
   private String orUrls(ConfigLine block) throws FarmConfigException {
     block.requireAlone();
     SortedSet<String> patterns = new TreeSet<>();
@@ -259,7 +259,7 @@ final class FarmConfigReader {
     return String.join(" or ", patterns);
   }
 
-  /** The next line of a block that is not closed yet. */
+  /** Returns the next line, and fails if the file ends before the block's End. */
   private ConfigLine within(ConfigLine block) throws FarmConfigException {
     ConfigLine line = lines.next();
     if (line == null) {
@@ -283,7 +283,10 @@ final class FarmConfigReader {
     }
   }
 
-  /** Lets a line be that does not matter, unless it means that a block was missed. */
+  /**
+   * Skips an irrelevant directive. Fails on a structural directive, which indicates a missing or
+   * misplaced End.
+   */
   private void passOver(ConfigLine line, @Nullable ConfigLine block) throws FarmConfigException {
     if (STRUCTURE.contains(line.name())) {
       throw line.wrong(

@@ -17,12 +17,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A farm's pound.cfg as it is on disk, and as the running Pound has read it, which need not be the
- * same. Read again when asked to, and remembered in between, so that the thread that reads the link
- * never waits for a disk. Thread-safe.
+ * Tracks a farm's pound.cfg, both as it is on disk and as the running Pound loaded it. The file is
+ * cached and read only by {@link #refresh}, so the socket reader never waits for the disk.
+ * Thread-safe.
  *
- * <p>What was read last still says where sessions are when the file is gone or broken. TTLs are
- * only those that Pound has read.
+ * <p>If the file is missing or invalid, the last valid version still identifies services. TTLs come
+ * only from the version that Pound loaded.
  */
 public final class FarmFile {
   private static final Logger log = LoggerFactory.getLogger(FarmFile.class);
@@ -35,35 +35,38 @@ public final class FarmFile {
   private volatile Reading reading = new Reading(null, null);
   private volatile @Nullable Bound bound;
 
-  /** What was read: the last good configuration, and what is wrong now. */
+  /** The last valid configuration, and the current problem with the file, if any. */
   private record Reading(@Nullable PoundFarm farm, @Nullable Warning problem) {}
 
-  /** The process that is connected, and what it has read; null if that is not known. */
+  /**
+   * The connected Pound process and the configuration it loaded. The configuration is null if
+   * unknown.
+   */
   private record Bound(Peer peer, @Nullable PoundFarm farm) {}
 
   /**
-   * What may be written to a Pound.
+   * The configuration of a running Pound, or the reason why it is unknown.
    *
-   * @param config what describes the running process; null if nothing does
-   * @param reason why nothing does
-   * @param text the same in words
+   * @param config the configuration, or null if unknown
+   * @param reason why the configuration is unknown
+   * @param text the reason as a message for operators
    */
   public record Description(@Nullable FarmConfig config, @Nullable Reason reason, String text) {}
 
   /**
-   * A farm's file, not read yet.
+   * Creates an instance without reading the file.
    *
-   * @param path absent if none is known
+   * @param path the pound.cfg, or empty if unknown
    */
   public FarmFile(String farm, Optional<Path> path) {
     this(farm, path, Optional.empty());
   }
 
   /**
-   * A farm's file, not read yet.
+   * Creates an instance without reading the file.
    *
-   * @param path absent if none is known
-   * @param kept a directory of this daemon's, where copies of what Pounds have read are kept
+   * @param path the pound.cfg, or empty if unknown
+   * @param kept a private directory for copies of the configuration that each running Pound loaded
    */
   public FarmFile(String farm, Optional<Path> path, Optional<Path> kept) {
     this.farm = farm;
@@ -71,7 +74,7 @@ public final class FarmFile {
     this.readByPound = new ReadByPound(kept.map(directory -> new KeptFarm(directory, farm)));
   }
 
-  /** Reads the file. A problem is kept as a warning, and logged once. */
+  /** Reads the file again. A problem becomes a warning, and is logged once. */
   public synchronized void refresh() {
     Reading before = reading;
     Reading now = read(before.farm());
@@ -109,49 +112,58 @@ public final class FarmFile {
     }
   }
 
-  /** That process is connected: from now on what it has read counts. */
+  /** Switches to the configuration that the newly connected Pound process loaded. */
   synchronized void bind(Peer peer) {
     PoundFarm read = readByPound.by(peer);
     bound = new Bound(peer, read);
   }
 
-  /** What was read last; null if nothing could be. */
+  /** Returns the last valid configuration read from disk, or null if there is none. */
   public @Nullable FarmConfig config() {
     PoundFarm now = reading.farm();
     return now == null ? null : now.config();
   }
 
-  /** What the connected Pound has read; null if that is not known, or none was connected yet. */
+  /**
+   * Returns the configuration that the connected Pound loaded, or null if it is unknown or no Pound
+   * has connected.
+   */
   public @Nullable PoundFarm running() {
     Bound now = bound;
     return now == null ? null : now.farm();
   }
 
-  /** What is known best: what Pound has read, else what the file says. */
+  /**
+   * Returns the configuration that Pound loaded if known, otherwise the one on disk, or null if
+   * neither is available.
+   */
   public @Nullable PoundFarm farm() {
     PoundFarm running = running();
     return running == null ? reading.farm() : running;
   }
 
-  /** What the file says if its Pound has read something else; null if it has not. */
+  /**
+   * Returns the configuration on disk if it differs from the one that Pound loaded, or null
+   * otherwise.
+   */
   public @Nullable PoundFarm pending() {
     PoundFarm running = running();
     PoundFarm file = reading.farm();
     return running == null || file == null || running.saysTheSameAs(file) ? null : file;
   }
 
-  /** The farm's name as its Pound has it, see {@link FarmConfig#name}. */
+  /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
   String nameInPound() {
     FarmConfig config = config();
     return config == null ? farm : config.name();
   }
 
-  /** Whose the farm's Pound is by its file; absent if that does not say. */
+  /** Returns the value of the User directive in pound.cfg, if any. */
   Optional<String> user() {
     return Optional.ofNullable(config()).map(FarmConfig::user).filter(name -> !name.isEmpty());
   }
 
-  /** What is wrong with the file now. */
+  /** Returns the current warnings about the farm's pound.cfg. */
   public List<Warning> warnings() {
     Reading now = reading;
     List<Warning> all = new ArrayList<>();
@@ -181,8 +193,8 @@ public final class FarmFile {
   }
 
   /**
-   * Why nothing can be written to the connected Pound though its file can be read: nobody knows
-   * what it has read.
+   * Returns a warning if sessions cannot be written because the connected Pound's running
+   * configuration is unknown.
    */
   public Optional<Warning> unprepared() {
     Bound now = bound;
@@ -206,8 +218,9 @@ public final class FarmFile {
   }
 
   /**
-   * Whether it is known what that process has read: Pound reads its file once, when it starts, and
-   * a wrong service number kills it.
+   * Returns the configuration that the process loaded, or why it is unknown. Writes need this
+   * configuration, because Pound reads its file only at startup and crashes on an invalid service
+   * number.
    */
   public synchronized Description describing(Peer peer) {
     PoundFarm read = readBy(peer);
@@ -223,7 +236,7 @@ public final class FarmFile {
     return new Description(null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, newer(path.get(), peer));
   }
 
-  /** What that process has read; null if it is not known. */
+  /** Returns the configuration that the given Pound process loaded, or null if unknown. */
   public synchronized @Nullable PoundFarm readBy(Peer peer) {
     Bound last = bound;
     return last != null && last.peer().process().equals(peer.process())
@@ -232,8 +245,8 @@ public final class FarmFile {
   }
 
   /**
-   * The TTL of a session's service in milliseconds, by either key, as Pound has read it; 0 if that
-   * is not known.
+   * Returns the session TTL in Pound's running configuration, or 0 if unknown. The key may use
+   * labels or positions.
    */
   long ttlMs(HttpKey key) {
     PoundFarm read = running();
@@ -242,9 +255,8 @@ public final class FarmFile {
   }
 
   /**
-   * How long sessions are kept, in milliseconds, whose TTL is not known, for their service is gone,
-   * or nobody knows what Pound has read: a day, or as long as any session of the farm may live; 0
-   * if there is no file to tell.
+   * Returns how long to keep sessions whose TTL is unknown: one day, or the farm's longest TTL if
+   * that is longer. Returns 0 if no configuration is available.
    */
   long absentMs() {
     PoundFarm known = farm();
@@ -252,9 +264,8 @@ public final class FarmFile {
   }
 
   /**
-   * Whether a session has outlived its service's TTL; false if that is not known. Pound drops it at
-   * its sweep when {@code lastAccess < now - TTL}, in whole seconds. False as well for one that may
-   * only look so, because the clock was set forward.
+   * Returns whether a session has expired by Pound's rule, {@code lastAccess < now - TTL} in whole
+   * seconds. Returns false if the TTL is unknown or the clock recently stepped forward.
    */
   boolean expired(HttpSession session, HostClock clock) {
     long ttl = ttlMs(session.key());
@@ -263,7 +274,7 @@ public final class FarmFile {
         && !clock.wasSetForwardWithin(ttl);
   }
 
-  /** The service of a session, by either key; null if it is not known. */
+  /** Returns the session's service, or null if unknown. The key may use labels or positions. */
   FarmConfig.@Nullable Service service(HttpKey key) {
     PoundFarm known = farm();
     return known == null ? null : known.service(key);

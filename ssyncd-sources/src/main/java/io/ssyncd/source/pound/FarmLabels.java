@@ -15,13 +15,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Labels: numbers that stand in replicated sessions in the place of positions, so that a session
- * follows its service and its backend wherever a pound.cfg has them.
+ * Maps between pound.cfg positions and labels. A label is a stable ID in a replicated session, so
+ * the session keeps its service and backend when pound.cfg is reordered.
  *
- * <p>A listener's is its port over {@link HttpKey#FIRST_LABEL}, which no position reaches; those of
- * services and backends are the first four bytes of the SHA-256 of a text, see {@link
- * ServiceNames}. A text that two services of a port have stands for neither. A service is labelled
- * by its first text that stands for it, and found by any.
+ * <p>A listener's label is {@link HttpKey#FIRST_LABEL} plus its port. A service or backend label is
+ * the first four bytes of the SHA-256 of an identifying string; see {@link ServiceNames}. A string
+ * that two services on one port share identifies neither. A service's label comes from its first
+ * unique string, but any of its unique strings finds the service.
  */
 final class FarmLabels {
   private final Map<Position, Labelled> byPosition = new HashMap<>();
@@ -29,24 +29,35 @@ final class FarmLabels {
   private final Set<Position> ambiguous = new HashSet<>();
   private final Map<Long, Set<Long>> backendsByPort = new HashMap<>();
 
-  /** Two numbers of a key: positions of listener and service, or their labels. */
+  /**
+   * A listener ID and a service ID, which are either both positions in pound.cfg or both labels.
+   */
   private record Position(long listener, long service) {
     static Position of(HttpKey key) {
       return new Position(key.listener(), key.service());
     }
   }
 
-  /** Who has a text. */
+  /**
+   * A service's claim to a label. A low-priority claim counts only if the label has no other kind
+   * of claim.
+   */
   private record Owner(Labelled service, boolean yields) {}
 
-  /** A service with its labels. */
+  /**
+   * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
+   * backends.
+   */
   static final class Labelled {
     final int listener;
     final int service;
     final long port;
     final long[] backendLabels;
 
-    /** Positions of the backends; of equal ones that of the first enabled one. */
+    /**
+     * Maps each backend label to its position. Among identical backends, the first enabled one is
+     * used.
+     */
     final Map<Long, Integer> backends = new HashMap<>();
 
     long label;
@@ -65,18 +76,18 @@ final class FarmLabels {
       }
     }
 
-    /** The key of one of its sessions, with its labels. */
+    /** Converts a session key of this service from pound.cfg positions to labels. */
     HttpKey key(HttpKey positions) {
       return new HttpKey(positions.farm(), port, label, positions.key());
     }
 
-    /** The key of one of its sessions, with its positions. */
+    /** Converts a session key of this service from labels to pound.cfg positions. */
     HttpKey positions(HttpKey labelled) {
       return new HttpKey(labelled.farm(), listener, service, labelled.key());
     }
   }
 
-  /** Of the services that keep sessions; others count for nothing. */
+  /** Computes labels for only the services that have sticky sessions. */
   static FarmLabels ofSessions(FarmConfig config, List<ServiceNames> services) {
     return new FarmLabels(
         config, services.stream().filter(each -> written(config, each).keepsSessions()).toList());
@@ -86,7 +97,7 @@ final class FarmLabels {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
-  /** Of these services of a farm. */
+  /** Computes labels for the given services of a farm. */
   FarmLabels(FarmConfig config, List<ServiceNames> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<Labelled, List<Position>> texts = new LinkedHashMap<>();
@@ -110,7 +121,10 @@ final class FarmLabels {
     texts.forEach(this::label);
   }
 
-  /** Whose a label is: nobody's, if more than one service has it. */
+  /**
+   * Assigns a label to its only claimant, or marks the label as ambiguous if several services claim
+   * it.
+   */
   private void decide(Position label, List<Owner> owners) {
     List<Owner> first = owners.stream().filter(owner -> !owner.yields()).toList();
     List<Owner> count = first.isEmpty() ? owners : first;
@@ -131,22 +145,28 @@ final class FarmLabels {
     }
   }
 
-  /** The service at these positions; null if there is none. */
+  /** Returns the service at the given pound.cfg positions, or null if there is none. */
   @Nullable Labelled at(long listener, long service) {
     return byPosition.get(new Position(listener, service));
   }
 
-  /** The service that these labels stand for; null if there is none, or more than one. */
+  /**
+   * Returns the service that the key's labels identify, or null if they match no service or
+   * several.
+   */
   @Nullable Labelled named(HttpKey labels) {
     return byLabel.get(Position.of(labels));
   }
 
-  /** Whether these labels stand for more than one service. */
+  /** Returns whether the key's labels match more than one service. */
   boolean isAmbiguous(HttpKey labels) {
     return ambiguous.contains(Position.of(labels));
   }
 
-  /** Whether any service of a port has that backend; both are labels. */
+  /**
+   * Returns whether any service on the port has the backend. Both arguments are labels (stable
+   * IDs).
+   */
   boolean isBackend(long port, long backend) {
     return backendsByPort.getOrDefault(port, Set.of()).contains(backend);
   }

@@ -12,17 +12,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices that another program has connected to a Unix socket. Linux updates the access time of the
- * socket's file on {@code connect}. With the default mount option {@code relatime} it does so only
- * if the file was changed since the last access, so the file is touched first. With {@code
- * noatime}, nothing is noticed.
+ * Detects that another program has connected to a Unix socket. Linux updates the socket file's
+ * access time on {@code connect}. With the default mount option {@code relatime}, that happens only
+ * if the file changed since the last access, so the file is touched first. With {@code noatime},
+ * nothing is detected.
  */
 final class ForeignConnectionDetector {
   private static final Logger log = LoggerFactory.getLogger(ForeignConnectionDetector.class);
 
-  /** Public, because jnr-ffi generates a class that implements it. */
+  /**
+   * The required libc function. The interface is public because jnr-ffi generates a class that
+   * implements it.
+   */
   public interface LibC {
-    /** {@code man 3 lutimes}. Without times it needs only write permission, not ownership. */
+    /**
+     * See {@code man 3 lutimes}. With null times, the call needs only write permission, not
+     * ownership.
+     */
     int lutimes(String path, @Nullable Pointer times);
   }
 
@@ -36,7 +42,7 @@ final class ForeignConnectionDetector {
     this.touched = touched;
   }
 
-  /** Starts to watch a socket's file; returns null if it cannot be touched. */
+  /** Starts watching a socket file. Returns null if the file's timestamps cannot be updated. */
   static @Nullable ForeignConnectionDetector watch(Path socket) {
     try {
       if (!attributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
@@ -53,7 +59,8 @@ final class ForeignConnectionDetector {
   boolean wasDetected() {
     try {
       BasicFileAttributes now = attributes(socket);
-      // A new modification time means another socket, or a touch; neither is a connection.
+      // A changed modification time means that the socket was re-created or touched, not that a
+      // program connected.
       return now.lastModifiedTime().equals(touched.lastModifiedTime())
           && !now.lastAccessTime().equals(touched.lastAccessTime());
     } catch (IOException e) {

@@ -4,38 +4,44 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 
 /**
- * A frame of Pound's session-sync socket, as Pound 2.8a.15 (Zevenet) speaks it. All integers are
- * little-endian:
+ * A frame on the session-sync socket of Pound 2.8a.15 (Zevenet). Integers are little-endian.
  *
- * <pre>
- * ef ab | 06 | len u16 | action u8 | n u8, farm[n]
- *   actions 0, 2 to 5 go on:  listener u32 | service u32 | backend u32 | k u8, key[k]
- *   actions 2, 4, 5 go on:    c u8, address[c] | lastAccess u64, Unix seconds
- * </pre>
+ * <ul>
+ *   <li>All frames start with {@code ef ab | 06 | len u16 | action u8 | n u8, farm[n]}.
+ *   <li>Actions 0 and 2 to 5 continue with {@code listener u32 | service u32 | backend u32 | k u8,
+ *       key[k]}.
+ *   <li>Actions 2, 4 and 5 then add {@code c u8, address[c] | lastAccess u64} (Unix seconds).
+ * </ul>
  */
 public sealed interface Frame {
-  /** Action 1, to Pound: send all sessions, then tell of changes. */
+  /** Action 1, sent to Pound: requests a dump of all sessions, followed by live events. */
   record SyncRequest(String farm) implements Frame {}
 
-  /** Action 2, from Pound: a session of a dump, or a new one. */
+  /** Action 2, sent by Pound: a new session, or a session in a dump. */
   record Add(HttpSession session) implements Frame {}
 
-  /** Action 4, from Pound: a session was used; at most one a second for each. */
+  /**
+   * Action 4, sent by Pound: a session was used. Pound sends at most one update per session per
+   * second.
+   */
   record Update(HttpSession session) implements Frame {}
 
   /**
-   * Action 3, from Pound: a session is gone.
+   * Action 3, sent by Pound: a session was deleted.
    *
-   * @param backend position of the backend that it had
+   * @param backend the position of the session's backend
    */
   record Delete(HttpKey key, long backend) implements Frame {
-    /** Of a session on the first backend. */
+    /** Creates a deletion for a session on backend 0. */
     public Delete(HttpKey key) {
       this(key, 0);
     }
   }
 
-  /** Action 5, to Pound: this session is now so. Key and address end before a NUL. */
+  /**
+   * Action 5, sent to Pound: adds or replaces a session. The key and the address are NUL-terminated
+   * on the wire.
+   */
   record Write(HttpSession session) implements Frame {}
 
   /** Action 0, which Pound ignores and never sends. */

@@ -21,19 +21,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes frames out of a stream that arrives in pieces of any size. Goes by the fields alone: the
- * length that Pound writes is always 5. Holds at most one incomplete frame, {@link
- * FrameEncoder#MAX_FRAME} bytes. Not thread-safe.
+ * Incrementally decodes Pound's session frames. The length field is ignored, because Pound always
+ * writes 5 there. Buffers at most one incomplete frame of {@link FrameEncoder#MAX_FRAME} bytes. Not
+ * thread-safe.
  *
- * <p>What Pound cannot have sent means that the stream is out of step, and ends it before it is
- * taken for sessions. Beside another magic, type, farm or action that is:
+ * <p>Data that Pound cannot have sent means that framing is lost, which is fatal. Besides a wrong
+ * magic number, type, farm or action, that includes:
  *
  * <ul>
- *   <li>an empty key or address of a session. Pound 2.8a.15 refuses empty keys; and of an empty
- *       string it would leave out the length byte as well, so that nothing behind it can be told;
- *   <li>a NUL in a key or an address, which are C strings to Pound. In a WRITE, which we send, they
- *       end before their first NUL, as they do for Pound;
- *   <li>a last access of more than 32 bits: Pound sends no more of it.
+ *   <li>An empty key or address. Pound 2.8a.15 rejects empty keys, and would omit the length byte
+ *       of an empty string.
+ *   <li>A NUL in a key or address, which are C strings in Pound. In a WRITE frame, they end at the
+ *       first NUL instead.
+ *   <li>A last access time that exceeds 32 bits.
  * </ul>
  */
 public final class FrameDecoder {
@@ -49,36 +49,41 @@ public final class FrameDecoder {
   private @Nullable MalformedFrameException fault;
 
   /**
-   * A decoder for the socket of one farm, at the beginning of its stream.
+   * Creates a decoder for a new connection to the farm's socket.
    *
-   * @throws IllegalArgumentException if no farm can have that name
+   * @throws IllegalArgumentException if the farm name is invalid
    */
   public FrameDecoder(String farm) {
     this(farm, farm);
   }
 
-  /** The same, of a Pound that has the farm's name with blanks or quotes around it. */
+  /**
+   * Creates a decoder for a Pound whose configured farm name includes surrounding blanks or quotes.
+   */
   FrameDecoder(String farm, String nameInPound) {
     this.farm = Scope.farm(farm).name();
     this.farmBytes = nameInPound.getBytes(StandardCharsets.UTF_8);
   }
 
-  /** How many bytes of whole frames there were so far: where the next frame begins. */
+  /** Returns the stream offset at which the next frame starts. */
   public long offset() {
     return offset;
   }
 
-  /** How many bytes of an incomplete frame are held; when a stream ends, what was cut off. */
+  /**
+   * Returns the number of buffered bytes of an incomplete frame. A nonzero value at the end of the
+   * stream means truncation.
+   */
   public int incomplete() {
     return held.limit();
   }
 
   /**
-   * Takes all of {@code in} and hands out every frame that is whole now. Whatever {@code out}
-   * throws comes through; its frame counts as taken, and the rest of {@code in} remains.
+   * Consumes {@code in} and passes every complete frame to {@code out}. If {@code out} throws, its
+   * frame counts as consumed and the remaining bytes stay in {@code in}.
    *
-   * @throws MalformedFrameException if this is no stream of frames of this farm; frames before were
-   *     handed out. The decoder is of no more use then: every further call throws the same
+   * @throws MalformedFrameException if the data is not a valid frame of this farm; earlier frames
+   *     have been delivered, and all further calls throw the same exception
    */
   public void feed(ByteBuffer in, Consumer<Frame> out) throws MalformedFrameException {
     if (fault != null) {
@@ -111,7 +116,7 @@ public final class FrameDecoder {
     }
   }
 
-  /** Adds to the incomplete frame as much as may belong to it. */
+  /** Appends input to the buffered partial frame, and emits the frame if it is now complete. */
   private void completeHeld(ByteBuffer stream, ByteBuffer in, Consumer<Frame> out)
       throws MalformedFrameException {
     int before = held.limit();
@@ -123,7 +128,7 @@ public final class FrameDecoder {
       in.position(in.position() + more);
       return;
     }
-    // An incomplete frame is shorter than itself: what completed it came from this stream.
+    // Consume only the bytes that were needed to complete the buffered frame.
     in.position(in.position() + length - before);
     held.limit(0);
     hand(length, out);
@@ -139,9 +144,9 @@ public final class FrameDecoder {
   }
 
   /**
-   * Reads the frame at the buffer's position, without moving it: its length, and {@link #frame}. A
-   * field is checked as soon as it is there, in their order, so that the first fault is the same
-   * however the stream is cut.
+   * Parses the frame at the buffer's position into {@link #frame}, without moving the position.
+   * Returns the frame's length, or {@link #INCOMPLETE}. Fields are validated in order as they
+   * arrive, so the first error does not depend on how the stream is split.
    */
   private int parse(ByteBuffer in) throws MalformedFrameException {
     int from = in.position();
@@ -185,7 +190,10 @@ public final class FrameDecoder {
     return length == INCOMPLETE ? INCOMPLETE : length - from;
   }
 
-  /** Goes on behind the key: where the frame ends, and {@link #frame}. */
+  /**
+   * Parses the address and last access time that follow the key, and sets {@link #frame}. Returns
+   * the frame's end offset, or {@link #INCOMPLETE}.
+   */
   private int parseAddress(ByteBuffer in, int ids, int at, int action)
       throws MalformedFrameException {
     int end = in.limit();
@@ -259,7 +267,7 @@ public final class FrameDecoder {
         farm, in.getInt(ids) & HttpKey.MAX_ID, in.getInt(ids + 4) & HttpKey.MAX_ID, key);
   }
 
-  /** The bytes that the one at {@code at} counts. */
+  /** Reads the string whose length byte is at offset {@code at}. */
   private Bytes text(ByteBuffer in, int at, int action, String what)
       throws MalformedFrameException {
     int counted = in.get(at) & 0xff;

@@ -8,13 +8,12 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Builds the frames that we send to Pound: nothing else may ever be sent, for garbage kills it.
- * Each method appends one frame at the buffer's position, moves the position behind it and returns
- * the frame's length in bytes. The buffer needs {@link #MAX_FRAME} bytes of room; its byte order
- * does not matter and stays.
+ * Encodes the frames that ssyncd sends to Pound. Send nothing else, because invalid data crashes
+ * Pound. Each method appends one frame to a buffer and returns the frame's length. The buffer must
+ * have {@link #MAX_FRAME} bytes free. Its byte order is ignored and left unchanged.
  */
 public final class FrameEncoder {
-  /** No frame is longer: head, farm, ids, key, address and last access, all at their longest. */
+  /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME =
       FrameFormat.HEAD_BYTES
           + Scope.MAX_FARM_BYTES
@@ -25,21 +24,28 @@ public final class FrameEncoder {
           + HttpSession.MAX_ADDRESS_BYTES
           + Long.BYTES;
 
-  /** Pound counts the closing NUL in one byte together with the key. */
+  /**
+   * The longest key that Pound accepts, because the one-byte length includes the terminating NUL.
+   */
   public static final int MAX_KEY_BYTES = 254;
 
-  /** Pound 2.8a.15 compares ids as signed numbers: to it, a larger one is 0. */
+  /** Pound 2.8a.15 compares IDs as signed numbers, and treats a larger ID as 0. */
   private static final long MAX_ID = Integer.MAX_VALUE;
 
   private FrameEncoder() {}
 
-  /** SYNC_REQUEST: send all sessions, then tell of changes. */
+  /**
+   * Appends a SYNC_REQUEST, which asks Pound for a dump of all sessions followed by live events.
+   */
   public static int syncRequest(String farm, ByteBuffer to) {
     int from = head(FrameFormat.ACTION_SYNC_REQUEST, farm, to);
     return end(from, to);
   }
 
-  /** A frame that Pound reads and ignores: once it is read, so is all that was sent before. */
+  /**
+   * Appends a frame that Pound reads and ignores. Once Pound has read this frame, it has also read
+   * all earlier frames.
+   */
   public static int marker(String farm, ByteBuffer to) {
     int from = head(FrameFormat.ACTION_IGNORED, farm, to);
     ids(0, 0, 0, to);
@@ -48,14 +54,13 @@ public final class FrameEncoder {
   }
 
   /**
-   * SESS_WRITE: the session is now so. Key and address count a closing NUL: Pound takes them for C
-   * strings, and reads on into its heap where there is none (lengths 24, 40, 56 ...). The address
-   * is what Pound announced, an IP without a port: Pound goes by the backend's position and only
-   * logs the address, but dies of an empty one. The last access is cut to whole seconds; as Pound
-   * takes 0 for now, the earliest is 1.
+   * Appends a SESS_WRITE, which adds or replaces a session in Pound. The key and the address
+   * include a terminating NUL, because Pound would otherwise read past them. Pound only logs the
+   * address, but crashes if it is empty. The last access is truncated to whole seconds and is at
+   * least 1, because Pound interprets 0 as the current time.
    *
-   * @throws IllegalArgumentException for a key or an address that would kill Pound or be cut:
-   *     empty, over 254 bytes, or with a NUL inside; and for an id over 2^31 - 1
+   * @throws IllegalArgumentException if the key or address is empty, exceeds 254 bytes or contains
+   *     a NUL, or if an ID exceeds 2^31 - 1
    */
   public static int write(HttpSession session, ByteBuffer to) {
     HttpKey key = session.key();
@@ -70,7 +75,7 @@ public final class FrameEncoder {
     return end(from, to);
   }
 
-  /** Whether Pound can take these bytes for a key. */
+  /** Returns whether Pound accepts the bytes as a session key: 1 to 254 bytes without a NUL. */
   public static boolean fits(Bytes key) {
     if (key.length() == 0 || key.length() > MAX_KEY_BYTES) {
       return false;
@@ -126,7 +131,10 @@ public final class FrameEncoder {
     to.put((byte) 0);
   }
 
-  /** Pound trusts the length of what we send: it has to be the true one. */
+  /**
+   * Fills in the frame's length field and returns the length. Pound relies on this field in the
+   * frames it receives.
+   */
   private static int end(int from, ByteBuffer to) {
     int length = to.position() - from;
     to.put(from + FrameFormat.AT_LENGTH, (byte) length);

@@ -1,11 +1,11 @@
 package io.ssyncd.source.pound;
 
-/** The constants of {@link Frame}'s layout. */
+/** Constants of the wire format of Pound's session socket; see {@link Frame}. */
 final class FrameFormat {
   static final int MAGIC_0 = 0xef;
   static final int MAGIC_1 = 0xab;
 
-  /** The type of all frames of the session-sync socket. */
+  /** The type byte of every frame on Pound's session-sync socket. */
   static final int TYPE_HTTP = 6;
 
   static final int ACTION_IGNORED = 0;
@@ -15,16 +15,16 @@ final class FrameFormat {
   static final int ACTION_UPDATE = 4;
   static final int ACTION_WRITE = 5;
 
-  /** Where the length stands. */
+  /** The offset of the length field in a frame. */
   static final int AT_LENGTH = 3;
 
-  /** Magic, type, length, action and the farm's length. */
+  /** The size of the header: magic number, type, length, action and the length of the farm name. */
   static final int HEAD_BYTES = 7;
 
-  /** Listener, service and backend. */
+  /** The total size of the listener, service and backend IDs. */
   static final int IDS_BYTES = 12;
 
-  /** Pound sends a last access of 32 bits (up to the year 2106) in the field of 64. */
+  /** Pound sends a 32-bit last access time, valid until the year 2106, in a 64-bit field. */
   static final long MAX_SECONDS = 0xffff_ffffL;
 
   private FrameFormat() {}

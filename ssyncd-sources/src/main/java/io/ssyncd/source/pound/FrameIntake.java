@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a frame from Pound means: keeps the mirror and tells the listener. Belongs to the thread
- * that reads the link, but for its counters and the numbers of dumps.
+ * Applies Pound's frames to the local copy of its sessions ({@link Mirror}), and notifies the
+ * listener. Confined to the socket reader thread, except for the counters and the dump generation.
  */
 final class FrameIntake {
   private final Mirror mirror;
@@ -35,22 +35,25 @@ final class FrameIntake {
     this.time = time;
   }
 
-  /** Who hears of what the frames mean; one at most. */
+  /** Sets the single listener for session events, replacing any previous listener. */
   void listen(LinkListener by) {
     listener = by;
   }
 
-  /** Who hears which sessions Pound dropped; one at most, which returns at once. */
+  /** Sets the single callback for sessions that Pound has deleted. The callback must not block. */
   void whenGone(Consumer<HttpKey> by) {
     whenGone = by;
   }
 
-  /** Pound does not have that session any more. */
+  /** Notifies the deletion callback that Pound no longer has the session. */
   void gone(HttpKey key) {
     whenGone.accept(key);
   }
 
-  /** The number of a dump that is about to be asked for; what is told from now on carries it. */
+  /**
+   * Returns the generation number for a dump that is about to be requested. Sessions that Pound
+   * reports from now on are tagged with this number.
+   */
   long nextGeneration() {
     readBack.dumpRequested(System.nanoTime());
     return generation.incrementAndGet();
@@ -60,32 +63,41 @@ final class FrameIntake {
     return readBack.isDue(mirror.size(), sent.size(), System.nanoTime());
   }
 
-  /** How many frames came. */
   long events() {
     return events.get();
   }
 
-  /** How many sessions clients made or used: told of, but not because they were asked for. */
+  /** Returns the number of session additions and updates that Pound reported outside dumps. */
   long traffic() {
     return traffic.get();
   }
 
-  /** How many additions were dropped because their session had outlived its TTL. */
+  /**
+   * Returns the number of reported sessions that were ignored because they had already exceeded
+   * their TTL.
+   */
   long late() {
     return late.get();
   }
 
-  /** How many frames came that Pound does not send. */
+  /** Returns the number of received frames of a type that Pound should never send. */
   long unexpected() {
     return unexpected.get();
   }
 
-  /** How many times Pound told what may be of a service outside of listeners. */
+  /**
+   * Returns the number of events that were ignored because they may belong to a service outside any
+   * listener.
+   */
   long global() {
     return global.get();
   }
 
-  /** Takes a frame; {@code running} is the dump under way. */
+  /**
+   * Processes one frame from Pound.
+   *
+   * @param running the dump in progress, or null
+   */
   void take(Frame frame, @Nullable WholeDump running) {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
@@ -116,7 +128,8 @@ final class FrameIntake {
       global.incrementAndGet();
       return;
     }
-    // Pound walks its table unlocked: an addition can come after its deletion.
+    // Pound dumps its sessions without a lock, so an expired session can arrive after its deletion
+    // event.
     if (farm.expired(session, clock)) {
       late.incrementAndGet();
       return;
@@ -144,7 +157,10 @@ final class FrameIntake {
     }
   }
 
-  /** An unknown session counts as expired, because expired ones are pruned from {@link #sent}. */
+  /**
+   * Records whether a deletion was early or a normal expiry. An unknown session counts as expired,
+   * because expired sessions are pruned from {@link #sent}.
+   */
   private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {
       readBack.deletedEarly();

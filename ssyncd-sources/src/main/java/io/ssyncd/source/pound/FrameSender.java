@@ -9,8 +9,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 
 /**
- * The sending half of a connection: whole frames, one sender at a time, in pieces that the kernel
- * takes whole or not at all. Thread-safe.
+ * Sends frames on a connection to Pound. One thread sends at a time, in writes small enough that
+ * the kernel does not split them. Thread-safe.
  */
 final class FrameSender {
   private final PoundLinkConfig config;
@@ -24,7 +24,9 @@ final class FrameSender {
   private volatile boolean cut;
   private volatile long progressNanos = System.nanoTime();
 
-  /** Equals {@link #progressNanos} while the last frame sent is a ping. Guarded by the lock. */
+  /**
+   * Equals {@link #progressNanos} while the last frame sent is a ping. Guarded by {@link #sending}.
+   */
   private long pingNanos = progressNanos - 1;
 
   FrameSender(PoundLinkConfig config, PoundSocket socket) throws IOException {
@@ -34,12 +36,12 @@ final class FrameSender {
     this.queue = socket.sendersQueue();
   }
 
-  /** The most bytes that the kernel does not cut. */
+  /** Returns the largest write that the kernel does not split. */
   int pieceBytes() {
     return pieceBytes;
   }
 
-  /** When something was last taken, by {@link System#nanoTime()}. */
+  /** Returns when the socket last accepted data, by {@link System#nanoTime()}. */
   long progressNanos() {
     return progressNanos;
   }
@@ -48,36 +50,38 @@ final class FrameSender {
     return open;
   }
 
-  /** Whether a send was given up because nothing was taken, and nothing is known to be since. */
+  /** Returns whether a send timed out and Pound has not been seen to read anything since. */
   boolean isStuck() {
     return stuck;
   }
 
-  /** Everything that was sent is taken. */
+  /** Clears the stalled state. Called when Pound has read all sent data. */
   void taken() {
     stuck = false;
   }
 
   /**
-   * Whether a send was given up within a frame: whatever followed it would be taken for its rest,
-   * so nothing may.
+   * Returns whether a send timed out in the middle of a frame. Nothing more may be sent, because
+   * Pound would read it as the rest of that frame.
    */
   boolean isCut() {
     return cut;
   }
 
-  /** Nothing is sent any more, from the return of this call on. */
+  /** Stops sending. No data is sent after this method returns. */
   void close() {
     open = false;
-    sending.lock(); // a write that is still in the kernel comes back within PoundSocket.PATIENCE
+    sending
+        .lock(); // Taking the lock waits for a write in progress, which returns within the socket
+                 // timeout.
     sending.unlock();
   }
 
   /**
-   * Sends whole frames, waiting for room.
+   * Sends complete frames, blocking while the socket buffer is full.
    *
-   * @param frames a direct buffer; its position moves to its limit
-   * @throws IOException if the connection ended, or nothing was taken for {@link
+   * @param frames a direct buffer, which is fully consumed
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
    *     PoundLinkConfig#answerTimeout}
    */
   void send(ByteBuffer frames) throws IOException, InterruptedException {
@@ -118,10 +122,10 @@ final class FrameSender {
   }
 
   /**
-   * Waits until the other side has received all that was sent.
+   * Waits until Pound has read all sent data.
    *
-   * @return false where the kernel does not tell
-   * @throws IOException if the connection ended, or nothing was taken for {@link
+   * @return false if the kernel does not report the size of the send queue
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
    *     PoundLinkConfig#answerTimeout}
    */
   boolean awaitReceived() throws IOException, InterruptedException {
@@ -143,7 +147,8 @@ final class FrameSender {
         throw new IOException(
             config.socket() + ": Pound has stopped reading from its session socket");
       }
-      TimeUnit.MILLISECONDS.sleep(1); // there is no event to wait for
+      TimeUnit.MILLISECONDS.sleep(
+          1); // Poll, because no event signals that the send queue is empty.
     }
   }
 
@@ -151,7 +156,8 @@ final class FrameSender {
     sending.lockInterruptibly();
     try {
       OptionalInt unsent = open ? queue.unsent() : OptionalInt.empty();
-      // Of a process that is gone nothing is unsent: so the order of these two questions matters.
+      // Check for a hang-up after reading the queue size, because the queue is also empty once
+      // Pound has exited.
       if (!open || (queue.await(0) & SocketQueue.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
@@ -162,10 +168,10 @@ final class FrameSender {
   }
 
   /**
-   * Sends a frame or two at once; there is room for them unless Pound stands still.
+   * Sends up to three frames, which fit into the socket buffer unless Pound is stalled.
    *
-   * @param encoding fills the buffer it is given
-   * @throws IOException if the connection ended, or there was no room for {@link
+   * @param encoding writes the frames into the given buffer
+   * @throws IOException if the connection closed, or the socket buffer stayed full for {@link
    *     PoundLinkConfig#closeTimeout}
    */
   void sendSmall(Consumer<ByteBuffer> encoding) throws IOException {
@@ -181,10 +187,10 @@ final class FrameSender {
   }
 
   /**
-   * The same, unless somebody is sending: never to be waited for by the thread that reads, for a
-   * send may wait for Pound, and Pound for that thread.
+   * Sends control frames unless another thread is sending. The reader thread must not wait for the
+   * lock, because the sender may be waiting for Pound while Pound waits for the reader.
    *
-   * @return false if somebody is
+   * @return false if another thread is sending
    */
   boolean trySendSmall(Consumer<ByteBuffer> encoding) throws IOException {
     if (!sending.tryLock()) {
@@ -215,7 +221,7 @@ final class FrameSender {
     }
   }
 
-  /** Returns whether the last frame sent is a ping that the other side has not read. */
+  /** Returns whether the last frame sent is a ping that Pound has not read. */
   boolean isPingUnread() {
     if (!sending.tryLock()) {
       return false;

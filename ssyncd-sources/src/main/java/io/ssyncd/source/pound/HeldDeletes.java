@@ -11,13 +11,13 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletions that Pound told and the cluster has not made yet. A balancer that loses its way to the
- * backends deletes all their sessions just before it is failed over from; so a deletion before its
- * time waits, and is dropped when the session comes back, or when a service lost all its sessions.
+ * Holds session deletions from Pound until they are committed. A balancer that cannot reach its
+ * backends deletes all their sessions, often just before a failover. An early deletion is therefore
+ * delayed, and is discarded if the session reappears or its service loses all sessions.
  *
- * <p>One that was told stays here until the table does not have the session any more, so that it
- * can be told again where it was lost. Bounded: what comes beyond is counted and not deleted; the
- * leader's expiry removes it in time.
+ * <p>A reported deletion stays here until it is committed, so that it can be reported again if it
+ * was lost. Deletions beyond the capacity are only counted, and the leader expires those sessions
+ * later.
  *
  * <p>Not thread-safe.
  */
@@ -43,32 +43,35 @@ final class HeldDeletes {
     this.bound = bound;
   }
 
-  /** How many deletions are here, told or not. */
+  /** Returns the number of pending deletions, including those already reported to the cluster. */
   int size() {
     return held.size();
   }
 
-  /** How many deletions found no room. */
+  /** Returns how many deletions were ignored because the capacity was reached. */
   long overflows() {
     return overflows;
   }
 
-  /** How many were dropped because their session came back. */
+  /** Returns how many deletions were cancelled because the session reappeared. */
   long returned() {
     return returned;
   }
 
-  /** How many were dropped because all of their service's sessions went, or the clock stepped. */
+  /**
+   * Returns how many deletions were discarded because a service lost all its sessions or the clock
+   * stepped.
+   */
   long massDropped() {
     return massDropped;
   }
 
   /**
-   * Takes a deletion.
+   * Adds a pending deletion.
    *
-   * @param backend the session's backend; null if it is not known
-   * @param dueMs when to tell it, by the monotonic clock
-   * @return false if there is no room
+   * @param backend the session's backend, or null if unknown
+   * @param dueMs when to report the deletion, by the monotonic clock
+   * @return false if the capacity is reached
    */
   boolean add(HttpKey key, @Nullable Long backend, long dueMs) {
     if (held.containsKey(key)) {
@@ -87,23 +90,25 @@ final class HeldDeletes {
     return true;
   }
 
-  /** Counts a deletion that is dropped without being held. */
+  /** Counts a deletion that was discarded without being queued. */
   void discard() {
     massDropped++;
   }
 
-  /** Whether a deletion of that session is here, told or not. */
+  /**
+   * Returns whether a deletion of the session is pending, even if already reported to the cluster.
+   */
   boolean holds(HttpKey key) {
     return held.containsKey(key);
   }
 
-  /** Whether the cluster was told of the deletion that is here. */
+  /** Returns whether the session's pending deletion was reported to the cluster. */
   boolean isTold(HttpKey key) {
     Held entry = held.get(key);
     return entry != null && entry.told;
   }
 
-  /** The session is there: its deletion is void. */
+  /** Cancels the pending deletion of a session that has reappeared. */
   void cancel(HttpKey key) {
     Held gone = held.remove(key);
     if (gone != null && !gone.told) {
@@ -112,17 +117,20 @@ final class HeldDeletes {
     }
   }
 
-  /** How many deletions of a service wait. */
+  /** Returns the number of the service's deletions that are not yet reported to the cluster. */
   int waiting(Mirror.ServiceId service) {
     return waiting.getOrDefault(service, 0);
   }
 
-  /** The backends whose sessions' deletions wait, or did while others did. */
+  /**
+   * Returns the backends of the service's deleted sessions. The set is reset when the service has
+   * no unreported deletions left.
+   */
   Set<Long> backends(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());
   }
 
-  /** Drops all that waits of a service: its sessions stay in the cluster. */
+  /** Discards the service's unreported deletions, so that those sessions stay in the cluster. */
   void drop(Mirror.ServiceId service) {
     int before = held.size();
     held.entrySet()
@@ -132,7 +140,7 @@ final class HeldDeletes {
     backends.remove(service);
   }
 
-  /** What waits and whose time has come. */
+  /** Returns the keys of the unreported deletions whose delay has elapsed. */
   List<HttpKey> due(long nowMs) {
     List<HttpKey> due = new ArrayList<>();
     held.forEach(
@@ -144,7 +152,7 @@ final class HeldDeletes {
     return due;
   }
 
-  /** The cluster was told. */
+  /** Records that the deletion was submitted to the ingest queue. */
   void told(HttpKey key) {
     Held entry = held.get(key);
     if (entry != null && !entry.told) {
@@ -153,7 +161,9 @@ final class HeldDeletes {
     }
   }
 
-  /** All that was told and may have been lost: it has to be told again. */
+  /**
+   * Marks all reported deletions for resubmission, because the ingest queue may have dropped them.
+   */
   void tellAgain() {
     held.forEach(
         (key, entry) -> {
@@ -164,7 +174,7 @@ final class HeldDeletes {
         });
   }
 
-  /** What was told and is not known to be done. */
+  /** Returns the keys of the deletions that were reported, but are not known to be committed. */
   List<HttpKey> unconfirmed() {
     List<HttpKey> told = new ArrayList<>();
     held.forEach(
@@ -176,7 +186,7 @@ final class HeldDeletes {
     return told;
   }
 
-  /** The table does not have it any more. */
+  /** Removes a reported deletion once the session is gone from the replicated state. */
   void confirmed(HttpKey key) {
     Held entry = held.get(key);
     if (entry != null && entry.told) {
@@ -184,7 +194,7 @@ final class HeldDeletes {
     }
   }
 
-  /** Drops everything: the node does not lead any more, or lost its address. */
+  /** Discards all pending deletions. Called when this member loses leadership or the VIP. */
   void clear() {
     held.clear();
     waiting.clear();

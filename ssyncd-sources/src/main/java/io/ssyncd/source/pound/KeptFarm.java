@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A copy of what a Pound read when it started, for when this daemon is started again and the file
- * has been changed meanwhile. One for each farm, of the process that was seen last; for the owner
- * alone. Its first line names the process: by the boot, its pid and its start.
+ * Saves the configuration that a running Pound loaded, in case pound.cfg changes and ssyncd then
+ * restarts. Each farm has one owner-only file, for the most recent Pound process. The first line
+ * identifies that process by boot ID, PID and start time.
  */
 final class KeptFarm {
   private static final Logger log = LoggerFactory.getLogger(KeptFarm.class);
@@ -29,7 +29,7 @@ final class KeptFarm {
     this.farm = farm;
   }
 
-  /** What that process read, if a copy of it is kept. */
+  /** Returns the saved configuration if it belongs to the given Pound process. */
   Optional<PoundFarm> of(PeerProcess monitor) {
     Path file = file();
     try {
@@ -52,7 +52,7 @@ final class KeptFarm {
     }
   }
 
-  /** Keeps what that process read, in place of what was kept before. */
+  /** Saves the configuration of the given Pound process, replacing any earlier copy. */
   void keep(PeerProcess monitor, PoundFarm read) {
     try {
       String text = heading(monitor) + "\n" + read.text();
@@ -67,7 +67,9 @@ final class KeptFarm {
     }
   }
 
-  /** Replaces a file that only this daemon's user may read, and its directory if it is missing. */
+  /**
+   * Atomically replaces a file, with owner-only permissions. Creates the directory if necessary.
+   */
   static void replace(Path file, byte[] content) throws IOException {
     Path written = file.resolveSibling(file.getFileName() + ".tmp");
     Files.createDirectories(

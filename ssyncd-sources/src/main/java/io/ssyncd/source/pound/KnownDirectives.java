@@ -3,7 +3,10 @@ package io.ssyncd.source.pound;
 import java.util.Locale;
 import java.util.Set;
 
-/** The directives that Pound 2.8a.15 knows, in any block, those for its WAF included. */
+/**
+ * Lists all configuration directives of Pound 2.8a.15, including those of its web application
+ * firewall.
+ */
 final class KnownDirectives {
   private static final Set<String> NAMES =
       Set.of(

@@ -3,7 +3,9 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 
-/** Why there is no connection to a Pound, with the code of the warning that says so. */
+/**
+ * Thrown if there is no connection to Pound. Carries the code of the corresponding status warning.
+ */
 public final class LinkException extends IOException {
   private static final long serialVersionUID = 1L;
 
@@ -19,7 +21,7 @@ public final class LinkException extends IOException {
     this.code = code;
   }
 
-  /** The warning to show as long as it is so. */
+  /** Returns the status warning to show while the problem lasts. */
   public Warning warning() {
     return new Warning(code, String.valueOf(getMessage()));
   }

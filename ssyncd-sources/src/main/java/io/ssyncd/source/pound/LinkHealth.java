@@ -14,13 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What is or was wrong with a link; says it once in the log and keeps it for the status.
+ * Tracks the problems of the connection to one Pound for status output, and logs each problem once.
  * Thread-safe.
  */
 final class LinkHealth {
   private static final Logger log = LoggerFactory.getLogger(LinkHealth.class);
 
-  /** How long a stream that was no frames is remembered in the warnings. */
+  /** How long the warning about malformed data from Pound stays in the status. */
   private static final Duration GARBAGE_SHOWN = Duration.ofMinutes(10);
 
   private final PoundLinkConfig config;
@@ -35,14 +35,13 @@ final class LinkHealth {
     this.config = config;
   }
 
-  /** There is a connection to that process. */
   void connected(PeerProcess process) {
     connections.incrementAndGet();
     problem = null;
     log.info("Farm {}: connected to Pound (pid {}).", config.farm(), process.pid());
   }
 
-  /** There is none, because of this. */
+  /** Records why there is no connection to Pound, and logs the reason if it has changed. */
   void broken(Warning why) {
     if (!Objects.equals(problem, why)) {
       log.warn("Farm {}: {}", config.farm(), why.text());
@@ -50,14 +49,16 @@ final class LinkHealth {
     problem = why;
   }
 
-  /** What came were no frames. */
+  /** Records that Pound sent data that is not a valid frame. */
   void garbage(Warning what) {
     malformed.incrementAndGet();
     garbage = new Garbage(what, System.nanoTime());
     log.warn("Farm {}: {}", config.farm(), what.text());
   }
 
-  /** Why there is no connection; null if there is one, or never was. */
+  /**
+   * Returns why there is no connection, or null if Pound is connected or no attempt has failed yet.
+   */
   @Nullable Warning problem() {
     return problem;
   }
@@ -70,7 +71,7 @@ final class LinkHealth {
     return connections.get();
   }
 
-  /** All that is wrong with the connection as it is now. */
+  /** Returns the current warnings about the connection to Pound. */
   List<Warning> warnings(@Nullable PoundConnection now, Mirror mirror) {
     List<Warning> all = new ArrayList<>();
     Warning current = problem;
@@ -112,9 +113,9 @@ final class LinkHealth {
   }
 
   /**
-   * Advises {@code kill -9} only if a monitor will replace the worker. Any other signal makes the
-   * worker delete Pound's control socket. Nothing is known of a Pound in another pid namespace,
-   * whose pid appears as 0.
+   * Builds the warning for a Pound that sends no session events. The warning advises {@code kill
+   * -9} only if a monitor process will replace the worker. Any other signal makes the worker delete
+   * Pound's control socket. For a Pound in another PID namespace (PID 0), the monitor is unknown.
    */
   static Warning deaf(Path socket, PeerProcess worker) {
     String event = socket + ": Pound sends no session events, so its sessions are not replicated.";

@@ -5,31 +5,34 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hears what a link sees. All but {@link #dumped} is called by the thread that reads the link: it
- * must return at once, for Pound's traffic waits for that thread.
+ * Receives the events of a connection to Pound. All methods except {@link #dumped} run on the
+ * socket reader thread. They must not block, because Pound's HTTP traffic stalls while the socket
+ * is not read.
  */
 interface LinkListener {
-  /** One that does not listen. */
+  /** A listener that ignores all events. */
   LinkListener NONE = new LinkListener() {};
 
-  /** Connected to that process; its dump comes next. */
+  /** Called after connecting to a Pound process, before its first dump arrives. */
   default void connected(PeerProcess process) {}
 
   /**
-   * Pound reported a session, which is already in the mirror.
+   * Called when Pound reports a session, after the {@link Mirror} was updated.
    *
-   * @param dumping whether this may be an old one, told in a dump
+   * @param dumping whether the session may be part of a dump instead of a live event
    */
   default void told(Mirrored session, boolean dumping) {}
 
-  /** Pound told that a session is gone; the mirror does not have it any more. */
+  /**
+   * Called when Pound reports a deletion, after the session was removed from the {@link Mirror}.
+   */
   default void deleted(HttpKey key, @Nullable Mirrored last) {}
 
   /**
-   * A dump came to its end. Called on the link's other thread.
+   * Called on the link's executor when a dump is complete.
    *
-   * @param absent what this process was seen to hold and does not hold any more; taken out of the
-   *     mirror
+   * @param absent the sessions that this Pound process held earlier but no longer has; they were
+   *     removed from the {@link Mirror}
    */
   default void dumped(Dump dump, List<Mirrored> absent) {}
 }

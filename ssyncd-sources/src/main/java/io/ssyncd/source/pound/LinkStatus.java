@@ -4,19 +4,19 @@ import io.ssyncd.node.Warning;
 import java.util.List;
 
 /**
- * How a link stands, at one instant.
+ * A snapshot of the status of the connection to one Pound.
  *
- * @param connected whether there is a connection
- * @param live whether its Pound was proven to tell what happens, on this connection
- * @param sessions how many sessions Pound was seen to hold
- * @param bound how many of them are followed at most
- * @param overflows how many were left out beyond that
- * @param events frames that came, since the start of this process
- * @param malformed streams that were no frames
- * @param late additions that came after their session's TTL
- * @param unexpected frames that Pound does not send
- * @param connections how often it was connected
- * @param warnings what is wrong now
+ * @param connected whether Pound is connected
+ * @param live whether Pound was shown to send session events on this connection
+ * @param sessions the number of sessions that Pound is known to hold
+ * @param bound the maximum number of tracked sessions
+ * @param overflows how many sessions were ignored because of that limit
+ * @param events frames received since this process started
+ * @param malformed connections that ended with invalid data
+ * @param late reported sessions that had already exceeded their TTL
+ * @param unexpected frames of a type that Pound should never send
+ * @param connections the number of connections so far
+ * @param warnings the current warnings
  */
 public record LinkStatus(
     boolean connected,

@@ -12,12 +12,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What operators disabled or enabled in a Pound ({@code poundctl}) against what its pound.cfg says.
- * Carries labels in the place of positions, so that the Pound of another member can be brought to
- * the same. Immutable.
+ * The listeners, services and backends that operators disabled or enabled with {@code poundctl},
+ * relative to pound.cfg. They are identified by labels (stable IDs), so that another member can
+ * apply the same overrides to its Pound. Immutable.
  */
 final class Maintenance {
-  /** More changes than these are not carried over. */
+  /** The maximum number of overrides that are replicated. */
   static final int MAX_CHANGES = 64;
 
   private static final int CHANGE_BYTES = 13;
@@ -25,7 +25,7 @@ final class Maintenance {
   private final Map<Label, Boolean> changes;
   private final boolean whole;
 
-  /** What a part is called; 0 for a service or backend that it has none of. */
+  /** Identifies a listener, service or backend by stable IDs. Levels that do not apply are 0. */
   private record Label(long listener, long service, long backend) {}
 
   private Maintenance(Map<Label, Boolean> changes, boolean whole) {
@@ -37,12 +37,12 @@ final class Maintenance {
     return new Maintenance(changes, /* whole= */ true);
   }
 
-  /** Whether there was room for all changes. */
+  /** Returns false if some overrides were omitted because of {@link #MAX_CHANGES}. */
   boolean isWhole() {
     return whole;
   }
 
-  /** What is otherwise in a Pound than its file says. */
+  /** Computes the differences between Pound's current disabled flags and its pound.cfg. */
   static Maintenance of(PoundFarm farm, Map<Part, Boolean> state) {
     Map<Label, Boolean> changes = new LinkedHashMap<>();
     state.forEach(
@@ -57,7 +57,10 @@ final class Maintenance {
     return new Maintenance(changes, whole);
   }
 
-  /** Null for what nobody can tell from another part, or the farm does not have. */
+  /**
+   * Returns the stable ID of a listener, service or backend, or null if it is ambiguous or not in
+   * the farm.
+   */
   private static @Nullable Label label(PoundFarm farm, Part part) {
     if (part.listener() >= farm.config().listeners().size()) {
       return null;
@@ -84,7 +87,10 @@ final class Maintenance {
     return new Label(port, service.label, (backend + equal) & HttpKey.MAX_ID);
   }
 
-  /** Which parts of a Pound have to be disabled (true) or enabled for it to be the same there. */
+  /**
+   * Returns the listeners, services and backends to disable (true) or enable (false) so that a
+   * Pound matches these overrides.
+   */
   Map<Part, Boolean> due(PoundFarm farm, Map<Part, Boolean> state) {
     Map<Part, Boolean> due = new LinkedHashMap<>();
     state.forEach(
@@ -102,7 +108,7 @@ final class Maintenance {
     return due;
   }
 
-  /** For a notice, and for the disk. */
+  /** Encodes the overrides for member status messages and for storage on disk. */
   Bytes encoded() {
     ByteBuffer to = ByteBuffer.allocate(changes.size() * CHANGE_BYTES);
     changes.forEach(
@@ -114,7 +120,7 @@ final class Maintenance {
     return Bytes.of(to.array());
   }
 
-  /** What was {@link #encoded}; a rest that is no whole change is passed over. */
+  /** Decodes the output of {@link #encoded}. An incomplete trailing entry is ignored. */
   static Maintenance decoded(Bytes bytes) {
     ByteBuffer from = ByteBuffer.wrap(bytes.toArray());
     Map<Label, Boolean> changes = new HashMap<>();
@@ -129,7 +135,10 @@ final class Maintenance {
     return complete(changes);
   }
 
-  /** The command that does it, without the tool and its socket. */
+  /**
+   * Returns the poundctl arguments that disable or enable a listener, service or backend, without
+   * the socket option.
+   */
   static List<String> command(Part part, boolean disable) {
     String listener = Integer.toString(part.listener());
     if (part.service() < 0) {

@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps what is disabled in the leader's Pound, so that it is disabled in the next one too. A
- * leader looks at its own Pound, the others hear of it; whoever writes a Pound brings it about
- * there. Remembered on disk. Thread-safe.
+ * Replicates which services and backends are disabled in the leader's Pound, so that they stay
+ * disabled after a failover. The leader polls its Pound and sends the state to the other members,
+ * which apply it when they write to their Pound. The state is saved on disk. Thread-safe.
  */
 public final class MaintenanceLink {
   private static final Logger log = LoggerFactory.getLogger(MaintenanceLink.class);
@@ -32,11 +32,13 @@ public final class MaintenanceLink {
   private volatile @Nullable Warning failed;
   private volatile @Nullable Done done;
 
-  /** What was brought about where. */
+  /** The overrides that were last applied to, or read from, a Pound process. */
   private record Done(@Nullable PeerProcess process, Bytes what) {}
 
   /**
-   * @param kept a directory of this daemon's alone, where it is remembered
+   * Loads the saved overrides, if any.
+   *
+   * @param kept a private directory in which the overrides are saved
    */
   public MaintenanceLink(PoundLink link, PoundctlTool tool, Optional<Path> kept) {
     this.link = link;
@@ -62,12 +64,18 @@ public final class MaintenanceLink {
     }
   }
 
-  /** What is disabled or enabled by hand, as members tell each other; empty if nobody has told. */
+  /**
+   * Returns the encoded list of services and backends that operators disabled or enabled, or empty
+   * if the list is not known yet.
+   */
   public Optional<Bytes> known() {
     return Optional.ofNullable(known);
   }
 
-  /** The leader's Pound has this; or this one, of the leader. */
+  /**
+   * Stores and saves the encoded list of services and backends that were disabled or enabled in the
+   * leader's Pound.
+   */
   public synchronized void learn(Bytes now) {
     if (Optional.of(now).equals(known())) {
       return;
@@ -88,8 +96,8 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Looks what operators have disabled; for a leader, now and then. A Pound that was not written
-   * yet knows nothing.
+   * Polls which services and backends operators have disabled in Pound. Called periodically on the
+   * leader. Does nothing until the replicated state has been written to this Pound.
    */
   public void look() throws InterruptedException {
     PoundFarm farm = link.farm().running();
@@ -100,12 +108,19 @@ public final class MaintenanceLink {
     Done last = done;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
-      List<String> unused = bringAbout(farm); // what failed when it was written
+      List<String> unused =
+          bringAbout(
+              farm); // The overrides could not be applied when this Pound was written, so the call
+                     // above retried
+      // them.
       return;
     }
     try {
       Maintenance now = Maintenance.of(farm, poundctl.state());
-      if (link.connected() == asked) { // else it may have been a new one that answered
+      if (link.connected()
+          == asked) { // Use the result only if the connection is unchanged, because a restarted
+                      // Pound may otherwise
+        // have responded.
         learn(now.encoded());
         done = new Done(link.lastProcess(), now.encoded());
       }
@@ -116,10 +131,10 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Brings the Pound that is written to the same. Where that was done and nothing was learnt since,
-   * a difference was made by hand, while this host served alone for instance: it stays.
+   * Applies the known overrides to the local Pound. Does nothing if they were already applied to
+   * this process, so later manual changes are preserved.
    *
-   * @return what was disabled or enabled for it
+   * @return descriptions of the services and backends that were disabled or enabled
    */
   public List<String> bringAbout(PoundFarm farm) throws InterruptedException {
     Bytes what = known().orElse(null);
@@ -144,7 +159,7 @@ public final class MaintenanceLink {
     return changed;
   }
 
-  /** What {@link #bringAbout} would do. */
+  /** Returns the changes that {@link #bringAbout} would make, without making them. */
   public List<String> planned(PoundFarm farm) throws InterruptedException {
     Bytes what = known().orElse(null);
     if (what == null || new Done(link.lastProcess(), what).equals(done)) {
@@ -166,8 +181,8 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Whether the tool that has failed answers again, for a follower: what is to be disabled is then
-   * so at the next write.
+   * Retries poundctl on a follower after a failure, and clears the warning on success. The
+   * overrides are then applied at the next write.
    */
   public void askAgain() throws InterruptedException {
     if (failed != null) {
@@ -200,7 +215,10 @@ public final class MaintenanceLink {
     failed = now;
   }
 
-  /** What is wrong with it now. */
+  /**
+   * Returns the current warning about reading or applying the disabled services and backends, if
+   * any.
+   */
   public Optional<Warning> warning() {
     return Optional.ofNullable(failed);
   }

@@ -3,8 +3,8 @@ package io.ssyncd.source.pound;
 import java.io.IOException;
 
 /**
- * Bytes that no Pound sends. There is no way back into step within a stream: the connection has to
- * be opened again.
+ * Thrown if a stream contains data that is not a valid frame. Framing cannot be recovered, so the
+ * caller must reconnect.
  */
 public final class MalformedFrameException extends IOException {
   private static final long serialVersionUID = 1L;
@@ -12,16 +12,17 @@ public final class MalformedFrameException extends IOException {
   private final long offset;
 
   /**
-   * Names what is wrong, without the bytes: they may be a session key.
+   * Creates an exception. The message must not include the frame's bytes, because they may contain
+   * a session key.
    *
-   * @param offset of the frame in its stream, in bytes
+   * @param offset the frame's byte offset in the stream
    */
   public MalformedFrameException(long offset, String what) {
     super("the frame at byte " + offset + " " + what);
     this.offset = offset;
   }
 
-  /** Where in its stream the frame begins, in bytes. */
+  /** Returns the byte offset of the invalid frame in the stream. */
   public long offset() {
     return offset;
   }

@@ -16,12 +16,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What this link saw one Pound process hold since it first connected to it. Only what is in here
- * can be missed, and so be removed from the cluster because it is absent.
+ * A local copy of the sessions that one Pound process has reported since the first connection to
+ * it. A session can be deleted from the cluster for being absent from a dump only if it was in this
+ * copy.
  *
- * <p>The thread that reads the link tells what there is; everybody may read: nobody holds the lock
- * for longer than one session takes. Bounded: what comes beyond {@link #bound()} is counted and
- * left out.
+ * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
+ * session at a time. Sessions beyond {@link #bound()} are counted and ignored.
  */
 public final class Mirror {
   private final String farm;
@@ -31,20 +31,20 @@ public final class Mirror {
   private PackedMap sessions = new PackedMap(Mirrored.COUNTED_AT);
   private long overflows;
 
-  /** A service of the farm. */
+  /** Identifies a service by its listener and service positions in pound.cfg. */
   record ServiceId(long listener, long service) {
     static ServiceId of(HttpKey key) {
       return new ServiceId(key.listener(), key.service());
     }
   }
 
-  /** An empty mirror for at most {@code bound} sessions of a farm. */
+  /** Creates an empty mirror for at most {@code bound} sessions. */
   Mirror(String farm, int bound) {
     this.farm = farm;
     this.bound = bound;
   }
 
-  /** The session of that key, if Pound was seen to hold it. */
+  /** Returns the session with the given key as Pound last reported it, or null if there is none. */
   public @Nullable HttpSession get(HttpKey key) {
     Mirrored found = mirrored(key);
     return found == null ? null : found.session();
@@ -64,13 +64,13 @@ public final class Mirror {
     return Arrays.copyOf(buffer.array(), buffer.position());
   }
 
-  /** The session of that key, if the dump or what came after it had it. */
+  /** Returns the session if Pound reported it in or after the given dump, or null otherwise. */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
     Mirrored found = mirrored(key);
     return found == null || found.generation() < since.generation() ? null : found.session();
   }
 
-  /** How many sessions the dump and what came after it had. */
+  /** Returns the number of sessions that Pound reported in or after the given dump. */
   public int size(Dump since) {
     int count = 0;
     PackedView.Cursor each = view().cursor();
@@ -84,12 +84,12 @@ public final class Mirror {
     return sessions.view();
   }
 
-  /** What a session ends with. */
+  /** Reads the dump generation, which is stored in the last eight bytes of an encoded session. */
   private static long generation(PackedView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.at() + at.length() - Long.BYTES);
   }
 
-  /** A copy of all sessions. */
+  /** Returns a copy of all sessions. */
   public List<HttpSession> sessions() {
     List<HttpSession> all = new ArrayList<>();
     PackedView.Cursor each = view().cursor();
@@ -103,17 +103,17 @@ public final class Mirror {
     return read(at.bytes(), at.at(), at.length());
   }
 
-  /** How many sessions there are. */
+  /** Returns the number of sessions. */
   public synchronized int size() {
     return sessions.size();
   }
 
-  /** How many sessions there may be. */
+  /** Returns the maximum number of sessions. */
   public int bound() {
     return bound;
   }
 
-  /** How many sessions were left out because there were too many. */
+  /** Returns how many sessions were ignored because the mirror was full. */
   public synchronized long overflows() {
     return overflows;
   }
@@ -122,12 +122,12 @@ public final class Mirror {
     return sessions.get(bytes(key), (from, at, length) -> true) != null;
   }
 
-  /** How many sessions of a service there are. */
+  /** Returns the number of sessions in the given service. */
   synchronized int size(ServiceId service) {
     return services.getOrDefault(service, 0);
   }
 
-  /** The keys of all sessions that there are now, made one by one. */
+  /** Returns the keys of a point-in-time view of all sessions. The keys are decoded lazily. */
   Iterable<HttpKey> keys() {
     PackedView all = view();
     return () ->
@@ -171,7 +171,7 @@ public final class Mirror {
     boolean unused = sessions.put(buffer.array(), buffer.position(), PackedMap.Gone.UNSEEN);
   }
 
-  /** Changes what the source keeps of a session, if that is still here. */
+  /** Updates the source's bookkeeping for a session, if the session still exists. */
   synchronized void change(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = mirrored(key);
     if (now != null) {
@@ -180,7 +180,7 @@ public final class Mirror {
     }
   }
 
-  /** Pound told that a session is gone; null if it was not known. */
+  /** Removes a session and returns it, or returns null if the session was unknown. */
   synchronized @Nullable Mirrored remove(HttpKey key) {
     Mirrored gone = mirrored(key);
     if (gone != null) {
@@ -209,9 +209,10 @@ public final class Mirror {
   }
 
   /**
-   * Takes out what was last seen before {@code generation} and passes the test.
+   * Removes the sessions that match {@code test} and were last reported before the given dump
+   * generation.
    *
-   * @return what was taken out
+   * @return the removed sessions
    */
   List<Mirrored> removeOlder(long generation, Predicate<HttpSession> test) {
     List<Mirrored> absent = new ArrayList<>();
@@ -227,7 +228,10 @@ public final class Mirror {
     return absent;
   }
 
-  /** The reading thread may have seen it meanwhile. */
+  /**
+   * Checks the generation again under the lock, because the reader thread may have updated the
+   * session meanwhile.
+   */
   private synchronized void removeOlder(long generation, HttpKey key, List<Mirrored> absent) {
     Mirrored now = mirrored(key);
     if (now != null && now.generation() < generation) {
@@ -236,7 +240,7 @@ public final class Mirror {
     }
   }
 
-  /** Another process: nothing is known of it. */
+  /** Removes all sessions. Called after connecting to a different Pound process. */
   synchronized void clear() {
     sessions = new PackedMap(Mirrored.COUNTED_AT);
     services.clear();

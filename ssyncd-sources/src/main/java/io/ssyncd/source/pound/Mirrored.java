@@ -7,24 +7,24 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session that a Pound was seen to hold, as the {@link Mirror} had it when it was asked. {@link
- * #reported} and {@link #passedOver} belong to the source, whose lock guards them; the mirror keeps
- * what it sets. As bytes:
+ * A copy of one session in the {@link Mirror}, with the source's bookkeeping. The source's lock
+ * guards {@link #reported} and {@link #passedOver}, and their setters write through to the mirror.
  *
- * <pre>
- * listener u32 | service u32 | n u8, key[n] | value | reported | passedOver | generation i64
- * value: backend u32 | n u8, address[n] | lastAccessMs i64
- * reported, passedOver: 0 u8 if there is none, 1 u8 if it is the session, else 2 u8 | value
- * </pre>
+ * <p>The encoding is {@code listener u32 | service u32 | n u8, key[n] | value | last replicated |
+ * not adopted | generation i64}. A value is {@code backend u32 | n u8, address[n] | lastAccessMs
+ * i64}. Each of the two bookkeeping fields is {@code 0 u8} if absent, {@code 1 u8} if equal to the
+ * session, and otherwise {@code 2 u8 | value}.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Mirrored {
-  /** How many bytes of a key stand before the one that counts the others. */
+  /** The size of the listener and service IDs that precede the key's length byte. */
   static final int COUNTED_AT = 2 * Integer.BYTES;
 
   private static final int VALUE_BYTES =
       Integer.BYTES + 1 + HttpSession.MAX_ADDRESS_BYTES + Long.BYTES;
 
-  /** The longest. */
+  /** The maximum size of an encoded session. */
   static final int MAX_BYTES =
       COUNTED_AT + 1 + HttpKey.MAX_KEY_BYTES + 3 * (1 + VALUE_BYTES) + Long.BYTES;
 
@@ -46,7 +46,7 @@ public final class Mirrored {
     this.passedOver = before == null ? null : before.passedOver;
   }
 
-  /** Reads what {@link #write} wrote. */
+  /** Decodes a session that {@link #write} encoded. */
   Mirrored(Mirror mirror, String farm, ByteBuffer from) {
     this.mirror = mirror;
     long listener = from.getInt() & U32;
@@ -59,22 +59,27 @@ public final class Mirrored {
     this.previous = null;
   }
 
-  /** As Pound last told. */
+  /** Returns the session as Pound last reported it. */
   public HttpSession session() {
     return session;
   }
 
-  /** The state that this frame replaced. Not stored, so only known to a link's listener. */
+  /**
+   * Returns the version of the session before Pound's latest event, or null. The value is not
+   * stored, so it is available only in listener callbacks.
+   */
   @Nullable HttpSession previous() {
     return previous;
   }
 
-  /** The dump that was asked for last when Pound told it. */
+  /**
+   * Returns the number of the most recently requested dump at the time Pound reported this session.
+   */
   long generation() {
     return generation;
   }
 
-  /** What the cluster was last told of it. */
+  /** Returns the version of the session that was last submitted to the cluster, or null. */
   @Nullable HttpSession reported() {
     return reported;
   }
@@ -84,7 +89,10 @@ public final class Mirrored {
     mirror.change(session.key(), now -> now.reported = told);
   }
 
-  /** How it was when it was not adopted. */
+  /**
+   * Returns the version of the session that the leader found in Pound and chose not to replicate,
+   * or null.
+   */
   @Nullable HttpSession passedOver() {
     return passedOver;
   }

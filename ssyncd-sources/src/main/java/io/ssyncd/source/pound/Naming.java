@@ -7,20 +7,29 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a source speaks of its Pound's sessions to the cluster: by labels; or by positions, as the
- * first release did, while there are members of it, and of a farm without a configuration.
+ * Converts Pound's session keys to replicated keys. Replicated keys normally use labels (stable
+ * IDs). They use pound.cfg positions while a member runs the first release, or if the farm's
+ * configuration is unknown.
  */
 sealed interface Naming {
-  /** The key that the cluster knows a session by; empty if it has no place in the farm. */
+  /**
+   * Returns the replicated key for a key from Pound, or empty if the farm has no matching service.
+   */
   Optional<HttpKey> key(HttpKey positions);
 
-  /** A session as the cluster is told of it; empty if it has no place in the farm. */
+  /**
+   * Returns the replicated form of a session from Pound, or empty if the farm has no matching
+   * service or backend.
+   */
   Optional<HttpSession> session(HttpSession told);
 
-  /** What the cluster has of a session, as its Pound would tell it; null if nothing. */
+  /**
+   * Returns the replicated session for a key from Pound, converted to pound.cfg positions, or null
+   * if there is none.
+   */
   @Nullable HttpSession known(TableView table, HttpKey positions);
 
-  /** By the positions that Pound tells. */
+  /** Replicates sessions unchanged, with Pound's positional IDs. */
   record Positions() implements Naming {
     @Override
     public Optional<HttpKey> key(HttpKey positions) {
@@ -38,7 +47,7 @@ sealed interface Naming {
     }
   }
 
-  /** By the labels of what Pound has read. */
+  /** Replicates sessions with labels (stable IDs) derived from Pound's running configuration. */
   record Labels(PoundFarm farm) implements Naming {
     @Override
     public Optional<HttpKey> key(HttpKey positions) {
@@ -54,7 +63,7 @@ sealed interface Naming {
     public @Nullable HttpSession known(TableView table, HttpKey positions) {
       HttpSession known = (HttpSession) farm.labelled(positions).map(table::get).orElse(null);
       if (known == null) {
-        // From before there were labels.
+        // Fall back to a session that was stored by position before the cluster supported labels.
         HttpSession old = (HttpSession) table.get(positions);
         return old == null ? null : farm.place(old).session();
       }

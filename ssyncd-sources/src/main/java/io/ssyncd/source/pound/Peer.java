@@ -9,21 +9,25 @@ import java.util.concurrent.atomic.AtomicLong;
 import jnr.unixsocket.Credentials;
 
 /**
- * Who listens on a socket.
+ * The Pound process that listens on a session socket.
  *
- * @param process its identity
- * @param uid whose it is
- * @param configuredAtMs when it read its configuration, wall-clock milliseconds
+ * @param process the process identity
+ * @param uid the process's user ID
+ * @param configuredAtMs when the process read its configuration, in wall-clock milliseconds
  */
 public record Peer(PeerProcess process, int uid, long configuredAtMs) {
-  /** Numbers processes that cannot be told apart: each connection counts as another one. */
+  /**
+   * Generates identities for processes in another PID namespace. They cannot be distinguished, so
+   * each connection counts as a new process.
+   */
   private static final AtomicLong STRANGERS = new AtomicLong();
 
   /**
-   * Asks the kernel who listened on the other side.
+   * Identifies the listening process from the socket's peer credentials.
    *
-   * @param path the socket, whose age stands for that of a process in another pid namespace
-   * @throws LinkException if it may not be trusted, or is gone already
+   * @param path the socket file; its mtime serves as the start time of a process in another PID
+   *     namespace
+   * @throws LinkException if the process runs as an untrusted user or has exited
    */
   static Peer of(PoundSocket socket, Path path, PeerOwner owner) throws IOException {
     Credentials credentials = socket.peer();

@@ -6,9 +6,9 @@ import jnr.posix.POSIXFactory;
 import jnr.posix.Passwd;
 
 /**
- * Whose socket is connected to: anyone may make one of Pound's name in {@code /tmp}. Root's, and
- * the configured user's; if none is configured, this process's own, and that of the farm's
- * pound.cfg.
+ * Decides which users may run the process behind a Pound socket, because any user can create such a
+ * socket in {@code /tmp}. Root and the configured user are allowed. If no user is configured, the
+ * daemon's own user and the user in pound.cfg are allowed.
  */
 final class PeerOwner {
   private static final POSIX POSIX = POSIXFactory.getPOSIX();
@@ -21,7 +21,10 @@ final class PeerOwner {
     this.farm = farm;
   }
 
-  /** Asks the user database each time: a user may be made while this process runs. */
+  /**
+   * Returns whether the user ID is trusted. Queries the user database on each call, because users
+   * can be created while the daemon runs.
+   */
   boolean allows(int uid) {
     return uid == 0
         || name().filter(name -> isOf(uid, name)).isPresent()

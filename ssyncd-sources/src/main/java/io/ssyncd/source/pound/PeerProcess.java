@@ -11,27 +11,33 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The identity of a process: a pid is used again, a pid with its start time is not.
+ * Identifies a process by PID and start time, because a PID alone can be reused.
  *
- * @param pid its pid as this process sees it
- * @param startTicks when it started, in clock ticks since boot: field 22 of {@code /proc/PID/stat}
+ * @param pid the PID in this daemon's namespace
+ * @param startTicks the start time in clock ticks since boot (field 22 of {@code /proc/PID/stat})
  */
 public record PeerProcess(long pid, long startTicks) {
-  /** {@code USER_HZ}: what {@code /proc} counts in, 100 on every architecture this runs on. */
+  /**
+   * {@code USER_HZ}, the time unit of {@code /proc}, which is 100 on all supported architectures.
+   */
   private static final long TICKS_PER_SECOND = 100;
 
-  /** Within so long of its monitor's start, a worker is the first one. */
+  /**
+   * A Pound worker that starts within this time after its monitor process is assumed to be the
+   * first worker.
+   */
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 
-  /** A worker, its monitor, and no more: bounds the walk up. */
+  /**
+   * Limits the search through parent processes. Normally only a worker and its monitor process are
+   * found.
+   */
   private static final int MAX_ANCESTORS = 8;
 
   private static final Path PROC = Path.of("/proc");
 
   /**
-   * The process that has this pid now.
-   *
-   * @return empty if there is none, or none that still runs
+   * Returns the process that currently has the PID, or empty if there is none or it is a zombie.
    */
   static Optional<PeerProcess> running(long pid) {
     return Stat.of(pid).filter(Stat::runs).map(stat -> new PeerProcess(pid, stat.startTicks()));
@@ -51,10 +57,10 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * When this process read its configuration, see {@link #monitor}.
+   * Returns when this Pound read its configuration; see {@link #monitor}.
    *
-   * @return wall-clock milliseconds, right to some hundredths of a second; empty if the process is
-   *     gone
+   * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
+   *     has exited
    */
   Optional<Long> configuredAtMs() {
     List<Stat> line = line();
@@ -67,26 +73,29 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * When a monitor had read its file, in ticks. A script that writes the file and then becomes
-   * Pound was started before it was written, so the first worker tells better: it is forked right
-   * after the file was read. A later one tells nothing.
+   * Estimates when Pound read its configuration, from the start times of its monitor and worker.
+   * The first worker's start is preferred, because a script may write the file and then exec Pound
+   * as the monitor. For a restarted worker, the monitor's start is used.
    */
   static long configured(long monitor, long worker) {
     return worker - monitor <= FIRST_WORKER_TICKS ? worker : monitor;
   }
 
   /**
-   * The process that read the configuration of this one: a Pound worker is forked by a monitor that
-   * had read the file long before, and a killed worker's successor gets what the monitor knows, not
-   * what is in the file. So it is the eldest ancestor with the same name and command line.
+   * Returns the process that read this Pound's configuration: the oldest ancestor with the same
+   * name and command line, or this process itself. Workers, including restarted ones, inherit the
+   * configuration from that monitor process.
    *
-   * @return empty if this process is gone
+   * @return empty if this process has exited
    */
   Optional<PeerProcess> monitor() {
     return line().stream().findFirst().map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
   }
 
-  /** That ancestor, who was forked from it, and so on down to this one; empty if it is gone. */
+  /**
+   * Returns the chain of forked processes from Pound's monitor down to this process, or an empty
+   * list if this process has exited.
+   */
   private List<Stat> line() {
     Deque<Stat> line = new ArrayDeque<>();
     Stat.of(pid).filter(stat -> stat.startTicks() == startTicks).ifPresent(line::add);
@@ -101,10 +110,11 @@ public record PeerProcess(long pid, long startTicks) {
     return List.copyOf(line);
   }
 
-  /** When this host was booted, by today's clock. */
+  /** Returns the host's boot time, computed from the current wall clock and the uptime. */
   private static Optional<Long> bootMs() {
     try {
-      // A delay between the two readings makes the result too late, so the earliest one is best.
+      // A delay between reading the uptime and the clock makes the result too late, so take the
+      // minimum of several attempts.
       long bootMs = Long.MAX_VALUE;
       for (int i = 0; i < 3; i++) {
         String uptime = Files.readString(PROC.resolve("uptime"), StandardCharsets.US_ASCII);
@@ -118,14 +128,15 @@ public record PeerProcess(long pid, long startTicks) {
     }
   }
 
-  /** What is of interest in {@code /proc/PID/stat}. */
+  /** The relevant fields of {@code /proc/PID/stat}. */
   private record Stat(long pid, String name, char state, long parent, long startTicks) {
     static Optional<Stat> of(long pid) {
       if (pid <= 0) {
         return Optional.empty();
       }
       try {
-        // The name stands in brackets and may itself have brackets and blanks: the last one closes.
+        // The process name is in parentheses and may itself contain parentheses and spaces, so
+        // search for the last closing one.
         String line = Files.readString(file(pid, "stat"), StandardCharsets.ISO_8859_1);
         int close = line.lastIndexOf(')');
         String name = line.substring(line.indexOf('(') + 1, close);
@@ -134,7 +145,7 @@ public record PeerProcess(long pid, long startTicks) {
             new Stat(
                 pid, name, rest[0].charAt(0), Long.parseLong(rest[1]), Long.parseLong(rest[19])));
       } catch (IOException | RuntimeException e) {
-        return Optional.empty(); // gone, or not ours to see: nothing can be said of it
+        return Optional.empty(); // The process has exited, or this user may not inspect it.
       }
     }
 
@@ -142,7 +153,10 @@ public record PeerProcess(long pid, long startTicks) {
       return state != 'Z' && state != 'X';
     }
 
-    /** Whether {@code other} is a process that this one was forked from, without an exec since. */
+    /**
+     * Returns whether both processes have the same name and command line, as after a fork without
+     * an exec.
+     */
     boolean forkedBy(Stat other) {
       return name.equals(other.name) && Arrays.equals(commandLine(pid), commandLine(other.pid));
     }

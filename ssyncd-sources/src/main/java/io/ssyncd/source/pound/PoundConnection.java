@@ -15,16 +15,17 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one Pound process: its reading loop, the dumps that are asked for on it, and
- * what a sink sends. One thread reads; any other may {@link #dump} and {@link #send}.
+ * One connection to one Pound process, used to read events, request dumps and write sessions. One
+ * thread runs the read loop. Any other thread may call {@link #dump} and {@link #send}.
  */
 public final class PoundConnection {
   /**
-   * The most bytes of one send: 2.8a.15 took 40,000 frames in such pieces and never a split one.
+   * The maximum size of one write. In tests, Pound 2.8a.15 accepted 40,000 frames in writes of this
+   * size, but never a frame that was split across writes.
    */
   public static final int MAX_SEND = 32_000;
 
-  /** What one read takes: the most that the kernel's default buffer holds. */
+  /** The size of the read buffer, which covers the kernel's default socket buffer. */
   static final int READ_BYTES = 1 << 18;
 
   private static final int IDLE_WAIT_MS = 100;
@@ -43,7 +44,10 @@ public final class PoundConnection {
   private volatile @Nullable WholeDump dump;
   private volatile @Nullable Dump lastDump;
 
-  /** How often sessions were sent; and how often they had been when dumps were asked for. */
+  /**
+   * Counts session writes. Comparing it with its value at the last dump request shows whether
+   * events may have been missed.
+   */
   private final AtomicLong sends = new AtomicLong();
 
   private volatile long sendsBeforeDump;
@@ -62,31 +66,31 @@ public final class PoundConnection {
     this.sender = new FrameSender(config, socket);
   }
 
-  /** The process on the other side. */
+  /** Returns the connected Pound process. */
   public Peer peer() {
     return peer;
   }
 
-  /** The newest dump on this connection that came to its end; null before the first. */
+  /** Returns the last completed dump on this connection, or null if there is none. */
   public @Nullable Dump lastDump() {
     return lastDump;
   }
 
   /**
-   * Whether it is known what happens in Pound. While it works a session off that it was sent it
-   * tells nothing, so it is not, from then on until a dump that was asked for later has come to its
-   * end, or somebody who knows that nothing happened says {@link #nothingMissed}.
+   * Returns whether no session events can have been missed. Pound sends no events while it
+   * processes a written session. The result is therefore false after a write, until a later dump
+   * completes or {@link #nothingMissed} is called.
    */
   public boolean isTelling() {
     return sendsBeforeLastDump == sends.get();
   }
 
-  /** Whether a dump is in progress. */
+  /** Returns whether a dump is in progress. */
   public boolean isDumping() {
     return dump != null;
   }
 
-  /** Whether Pound takes nothing, or a dump was asked for and does not make progress. */
+  /** Returns whether Pound has stopped reading, or a requested dump makes no progress. */
   boolean stalled() {
     return sender.isStuck() || dumpStalled();
   }
@@ -96,29 +100,34 @@ public final class PoundConnection {
     return dump != null && System.nanoTime() - last > config.answerTimeout().toNanos();
   }
 
-  /** Whether a frame was cut, so that nothing may be sent to this Pound before the end is seen. */
+  /**
+   * Returns whether a frame was only partly sent. Nothing may then be sent to this Pound until it
+   * has closed the connection.
+   */
   boolean isCut() {
     return sender.isCut();
   }
 
-  /** All that was sent is worked off, and meanwhile no client changed anything in Pound. */
+  /**
+   * Declares that Pound has processed all writes and that no client changed a session meanwhile, so
+   * {@link #isTelling} becomes true.
+   */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
   }
 
-  // ---- the reading thread ----
-
-  /** Asks for the first dump. To be called before any other thread knows of this connection. */
+  /** Requests the first dump. Must be called before the connection is shared with other threads. */
   void begin() throws IOException {
     CompletableFuture<Dump> unused = requestDumpWithCanary();
   }
 
   /**
-   * Reads until Pound ends the connection, or {@link #endSoon}, or {@code onDump} says so.
+   * Reads frames until Pound disconnects, {@link #endSoon} is called, or {@code onDump} returns
+   * false. Runs on the reader thread.
    *
-   * @param buffer a direct one of {@link #READ_BYTES}
-   * @param onDump called with each dump that comes to its end; false ends the loop
-   * @throws MalformedFrameException if what comes are no frames
+   * @param buffer a direct buffer of {@link #READ_BYTES} bytes
+   * @param onDump called after each completed dump
+   * @throws MalformedFrameException if Pound sends invalid data
    */
   void run(ByteBuffer buffer, DumpHandler onDump) throws IOException {
     while (!ending && !sender.isCut()) {
@@ -158,9 +167,9 @@ public final class PoundConnection {
     return onDump.done(done);
   }
 
-  /** What to do with a dump that came to its end. */
+  /** A callback that the reader thread invokes after each completed dump. */
   interface DumpHandler {
-    /** False to leave this connection. */
+    /** Handles a completed dump. Returns false to close the connection. */
     boolean done(Dump dump);
   }
 
@@ -194,26 +203,29 @@ public final class PoundConnection {
   }
 
   /**
-   * Sends a frame that Pound ignores, unless a dump is running or anything was sent within {@code
-   * idle}. From any thread.
+   * Sends a frame that Pound ignores, unless a dump is running or data was sent within {@code
+   * idle}. May be called from any thread.
    *
-   * @return whether it was sent
+   * @return whether the frame was sent
    */
   boolean pingIfIdle(Duration idle) throws IOException {
     return dump == null && sender.tryPing(idle);
   }
 
-  /** Returns whether the last frame sent is a ping that Pound has not read. From any thread. */
+  /**
+   * Returns whether the last frame sent is a ping that Pound has not read. May be called from any
+   * thread.
+   */
   boolean isPingUnread() {
     return sender.isPingUnread();
   }
 
-  /** Ends the reading loop within some 100 ms. */
+  /** Makes the read loop exit within about 100 ms. */
   void endSoon() {
     ending = true;
   }
 
-  /** The reading thread has left: nobody sends any more, and waiting dumps fail. */
+  /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
   void left(String why) {
     sender.close();
     WholeDump running = dump;
@@ -222,14 +234,12 @@ public final class PoundConnection {
     }
   }
 
-  // ---- anybody ----
-
   /**
-   * Asks for a dump and waits for its end. One that is under way is waited for first.
+   * Requests a dump and waits until it is complete. Waits first for any dump in progress.
    *
-   * @param prove whether to write a session first that proves Pound to be live; without it nothing
-   *     is changed in Pound
-   * @throws IOException if the connection ends, or nothing moves for {@link
+   * @param prove whether to write a dummy session first, to check that Pound sends events; if
+   *     false, Pound is not modified
+   * @throws IOException if the connection closes, or there is no progress for {@link
    *     PoundLinkConfig#answerTimeout}
    */
   public Dump dump(boolean prove) throws IOException, InterruptedException {
@@ -248,9 +258,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Asks for a dump and does not wait for it, but for one that is under way.
+   * Waits for any dump in progress, and then requests a new dump without waiting for it.
    *
-   * @return done with the dump, or with why it never came to its end
+   * @return a future that completes with the new dump, or fails if the connection closes
    */
   public CompletableFuture<Dump> request() throws IOException, InterruptedException {
     asking.lockInterruptibly();
@@ -263,14 +273,16 @@ public final class PoundConnection {
   }
 
   /**
-   * Waits until Pound has worked off what was sent: it receives a piece only when it has done so
-   * with the one before. Where the kernel does not tell what was received, returns at once.
+   * Waits until Pound has processed all sent frames. Pound reads more data only after it has
+   * processed the previous data. Returns immediately if the kernel does not report the size of the
+   * send queue.
    *
-   * @throws IOException as {@link #send}
+   * @throws IOException in the same cases as {@link #send}
    */
   public void awaitTaken() throws IOException, InterruptedException {
     if (sender.awaitReceived()) {
-      // One recv goes on to the next piece as long as there is one: the mark must miss it.
+      // Pause, so that Pound does not read the marker frame in the same recv call as the preceding
+      // data.
       TimeUnit.NANOSECONDS.sleep(WholeDump.APART_NANOS);
       sender.sendSmall(to -> FrameEncoder.marker(config.farm(), to));
       sender.awaitReceived();
@@ -278,10 +290,10 @@ public final class PoundConnection {
   }
 
   /**
-   * Waits for the end of a dump that is under way.
+   * Waits for any dump in progress to complete.
    *
-   * @return the newest dump that came to its end; null if there was none
-   * @throws IOException as {@link #dump}
+   * @return the last completed dump, or null if there is none
+   * @throws IOException in the same cases as {@link #dump}
    */
   public @Nullable Dump settled() throws IOException, InterruptedException {
     WholeDump running = dump;
@@ -318,7 +330,9 @@ public final class PoundConnection {
       asked = true;
     } finally {
       if (!asked) {
-        dump = null; // or it would pass for an empty one
+        dump =
+            null; // The request was not sent, so the silence must not be mistaken for an empty
+                  // dump.
       }
     }
     if (!sender.isOpen()) {
@@ -344,12 +358,12 @@ public final class PoundConnection {
   }
 
   /**
-   * Sends whole frames, waiting for room.
+   * Sends complete frames, blocking while the socket buffer is full.
    *
-   * @param wholeFrames a direct buffer, at most {@link #sendBytes()} bytes; its position moves to
-   *     its limit
-   * @throws IOException if the connection ended, or Pound took nothing for {@link
-   *     PoundLinkConfig#answerTimeout}; what was taken before stays with Pound
+   * @param wholeFrames a direct buffer with at most {@link #sendBytes()} bytes, which is fully
+   *     consumed
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
+   *     PoundLinkConfig#answerTimeout}; frames that Pound has already read stay in effect
    */
   public void send(ByteBuffer wholeFrames) throws IOException, InterruptedException {
     if (wholeFrames.remaining() > sendBytes()) {
@@ -363,7 +377,10 @@ public final class PoundConnection {
     sender.send(wholeFrames);
   }
 
-  /** The most bytes to send at once: {@link #MAX_SEND}, or less where the kernel would cut that. */
+  /**
+   * Returns the maximum size of one write: {@link #MAX_SEND}, or less if the kernel would split
+   * such a write.
+   */
   public int sendBytes() {
     return Math.min(MAX_SEND, sender.pieceBytes());
   }

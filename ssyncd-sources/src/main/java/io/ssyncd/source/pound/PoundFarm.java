@@ -15,11 +15,11 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A farm as a pound.cfg describes it, and the way between the positions that its Pound counts by
- * and the labels that replicated sessions carry. Immutable.
+ * A farm's parsed pound.cfg, which converts sessions between Pound's positional IDs and the labels
+ * (stable IDs) that replicated sessions use. Immutable.
  *
- * <p>Sessions of clusters that were first formed by the first release may carry positions still:
- * they mean the same here as long as the address at that place does.
+ * <p>A cluster created by the first release may still hold sessions with positions. Such a session
+ * is valid as long as the backend at that position has the same address.
  */
 public final class PoundFarm {
   private final FarmConfig config;
@@ -33,10 +33,10 @@ public final class PoundFarm {
   private final long shortestTtlMs;
 
   /**
-   * @param names what the services of listeners are known by
-   * @param globalBackends of services outside of listeners that keep sessions
-   * @param text the lines that matter to sessions
-   * @param changed when the file or one that it includes was last changed
+   * @param names the identifying strings of the services in listeners
+   * @param globalBackends the backends of sticky services outside any listener
+   * @param text the configuration lines that affect sessions
+   * @param changed when the file or an included file last changed
    */
   PoundFarm(
       FarmConfig config,
@@ -61,21 +61,23 @@ public final class PoundFarm {
     this.shortestTtlMs = ttls.getMin();
   }
 
-  /** How long a session of the farm may live unused. */
+  /** Returns the longest session TTL of any service, or 0 if no service has sticky sessions. */
   long longestTtlMs() {
     return longestTtlMs;
   }
 
-  /** {@link Long#MAX_VALUE} if no service keeps sessions. */
+  /**
+   * Returns the shortest session TTL of any service, or {@link Long#MAX_VALUE} if no service has
+   * sticky sessions.
+   */
   long shortestTtlMs() {
     return shortestTtlMs;
   }
 
   /**
-   * Reads a farm's pound.cfg and what it includes, and refuses that of another farm.
+   * Reads a pound.cfg and its included files, and checks that it belongs to the given farm.
    *
-   * @throws FarmConfigException if it cannot be read, or Pound would not start with it, or it names
-   *     no farm, or not this one
+   * @throws FarmConfigException if the file is unreadable or invalid, or does not name this farm
    */
   static PoundFarm read(Path file, String farm) throws FarmConfigException {
     PoundFarm read = new FarmConfigReader(file).read();
@@ -94,7 +96,10 @@ public final class PoundFarm {
     return read;
   }
 
-  /** A farm's name as people mean it, who do not see the blanks behind it. */
+  /**
+   * Strips the surrounding whitespace and quotes, which Pound treats as part of the farm name but
+   * operators do not.
+   */
   private static String withoutBlanksAndQuotes(String name) {
     String text = name.strip();
     return text.length() > 2 && text.startsWith("\"") && text.endsWith("\"")
@@ -102,7 +107,7 @@ public final class PoundFarm {
         : text;
   }
 
-  /** What the file says. */
+  /** Returns the parsed listeners, services and backends. */
   public FarmConfig config() {
     return config;
   }
@@ -115,22 +120,26 @@ public final class PoundFarm {
     return changed;
   }
 
-  /** Whether positions mean the same by either, and sessions live as long. */
+  /**
+   * Returns whether both configurations have the same listeners, services, backends and session
+   * settings.
+   */
   boolean saysTheSameAs(PoundFarm other) {
     return config.listeners().equals(other.config.listeners())
         && names.equals(other.names)
         && globalBackends.equals(other.globalBackends);
   }
 
-  // ---- services whether they keep sessions or not, for {@link Maintenance} ----
-
-  /** The label of a listener. */
+  /**
+   * Returns the label (stable ID) of the listener at the given position, which is derived from its
+   * port.
+   */
   long portLabel(int listener) {
     String name = config.listeners().get(listener).name();
     return HttpKey.FIRST_LABEL + Long.parseLong(name.substring(name.lastIndexOf(':') + 1));
   }
 
-  /** Whether there is one listener of that label. */
+  /** Returns whether exactly one listener uses the port that the label encodes. */
   boolean isOnlyOn(long portLabel) {
     return IntStream.range(0, config.listeners().size())
             .filter(listener -> portLabel(listener) == portLabel)
@@ -138,12 +147,18 @@ public final class PoundFarm {
         == 1;
   }
 
-  /** The service at these positions with its labels; null if there is none. */
+  /**
+   * Returns the service at the given positions, even if it has no sticky sessions, or null if there
+   * is none.
+   */
   FarmLabels.@Nullable Labelled part(int listener, int service) {
     return parts.at(listener, service);
   }
 
-  /** Whether the file marks it as disabled; listeners cannot be. */
+  /**
+   * Returns whether pound.cfg marks the service or backend as disabled. Always false for a
+   * listener.
+   */
   boolean isDisabled(PoundState.Part part) {
     return part.backend() >= 0
         ? config
@@ -163,7 +178,7 @@ public final class PoundFarm {
                             && each.disabled());
   }
 
-  /** A part for people. */
+  /** Returns a human-readable name for a listener, service or backend. */
   String named(PoundState.Part part) {
     String port = "port " + (portLabel(part.listener()) - HttpKey.FIRST_LABEL);
     if (part.service() < 0) {
@@ -178,12 +193,14 @@ public final class PoundFarm {
     return port + " " + name + " " + backend.address() + ":" + backend.port();
   }
 
-  // ---- from Pound to the cluster ----
-
-  /** A session as the cluster is told of it; empty if its service or backend is not known here. */
+  /**
+   * Converts a session from Pound's positional IDs to labels (stable IDs). Returns empty if its
+   * service or backend is unknown.
+   */
   public Optional<HttpSession> labelled(HttpSession told) {
     FarmLabels.Labelled service = labels.at(told.key().listener(), told.key().service());
-    // Another address than the backend's is that of an Emergency, which Pound tells as backend 0.
+    // Pound reports an Emergency backend as backend 0 with a different address. Such sessions are
+    // not replicated.
     if (service == null || config.misplacement(told).isPresent()) {
       return Optional.empty();
     }
@@ -195,15 +212,18 @@ public final class PoundFarm {
             told.lastAccessMs()));
   }
 
-  /** The key of a session as the cluster knows it; empty if its service is not known here. */
+  /**
+   * Converts a key from Pound's positional IDs to labels (stable IDs). Returns empty if its service
+   * is unknown.
+   */
   public Optional<HttpKey> labelled(HttpKey positions) {
     return Optional.ofNullable(labels.at(positions.listener(), positions.service()))
         .map(service -> service.key(positions));
   }
 
   /**
-   * Whether Pound may mean a session of a service outside of listeners: it tells of all of these as
-   * of the first backend of listener 0, service 0.
+   * Returns whether the session may belong to a service outside any listener. Pound reports all
+   * such sessions as listener 0, service 0, backend 0.
    */
   boolean mayBeGlobal(HttpSession told) {
     HttpKey key = told.key();
@@ -217,7 +237,7 @@ public final class PoundFarm {
         || globalBackends.stream().anyMatch(global -> global.isAnnouncedAs(told.address()));
   }
 
-  /** Whether Pound may mean a session of such a service by that deletion. */
+  /** Returns whether the deleted session may belong to a service outside any listener. */
   boolean mayBeGlobal(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
         && isFirstService(deleted.key())
@@ -229,17 +249,18 @@ public final class PoundFarm {
     return key.listener() == 0 && key.service() == 0;
   }
 
-  // ---- from the cluster to Pound ----
-
   /**
-   * Where a replicated session belongs in this Pound.
+   * The result of mapping a replicated session to the local Pound's configuration.
    *
-   * @param session with positions in the place of labels; null if it has no place
-   * @param reason why it has none
+   * @param session the session with pound.cfg positions, or null if it cannot be mapped
+   * @param reason why the session cannot be mapped
    */
   public record Place(@Nullable HttpSession session, @Nullable Reason reason) {}
 
-  /** The positions of a replicated session, whether it carries labels or positions. */
+  /**
+   * Maps a replicated session, which may use labels or positions, to the positions in this
+   * pound.cfg.
+   */
   public Place place(HttpSession session) {
     HttpKey key = session.key();
     if (!key.isLabelled()) {
@@ -268,8 +289,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Why a write would refuse a session; null if it would not. What has no place here is over when
-   * it has outlived every service's TTL.
+   * Returns why the session cannot be written to Pound, or null if it can. A session that matches
+   * no service or backend counts as expired after the farm's longest TTL.
    */
   public @Nullable Reason refusal(HttpSession session, long nowMs) {
     Place place = place(session);
@@ -280,7 +301,10 @@ public final class PoundFarm {
     return session.lastAccessMs() < nowMs - longestTtlMs ? Reason.EXPIRED : place.reason();
   }
 
-  /** Whether a replicated session has the label that it would be told by, or no place here. */
+  /**
+   * Returns whether the key needs no relabelling: it has its service's preferred label, or its
+   * label matches no service. Returns false for a key with positions.
+   */
   boolean isNamedSo(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
@@ -289,7 +313,10 @@ public final class PoundFarm {
     return service == null || service.label == key.service();
   }
 
-  /** The key that Pound knows a replicated session by; null if its service has no place here. */
+  /**
+   * Converts a replicated key to pound.cfg positions. Returns null if the farm has no matching
+   * service.
+   */
   public @Nullable HttpKey positions(HttpKey key) {
     if (!key.isLabelled()) {
       return config.service(key) == null ? null : key;
@@ -298,20 +325,26 @@ public final class PoundFarm {
     return service == null ? null : service.positions(key);
   }
 
-  /** The port of a replicated session's listener, by its label; empty if it carries positions. */
+  /**
+   * Returns the listener's port from a key with labels, or empty if the key uses pound.cfg
+   * positions.
+   */
   public static Optional<Integer> port(HttpKey key) {
     return key.isLabelled()
         ? Optional.of((int) (key.listener() - HttpKey.FIRST_LABEL))
         : Optional.empty();
   }
 
-  /** The service of a replicated session; null if it has no place here. */
+  /** Returns the service of a replicated session, or null if the farm has no matching service. */
   public @Nullable Service service(HttpKey key) {
     HttpKey positions = positions(key);
     return positions == null ? null : config.service(positions);
   }
 
-  /** The service of a replicated session, for people; nothing if it has no place here. */
+  /**
+   * Returns display fields that describe the session's service, or no fields if the farm has no
+   * matching service.
+   */
   public Fields shown(HttpKey key) {
     HttpKey positions = positions(key);
     if (positions == null) {
@@ -326,7 +359,10 @@ public final class PoundFarm {
         config.listeners().get(listener).services().get(service).name());
   }
 
-  /** The backend of a replicated session, for people; nothing if it has no place here. */
+  /**
+   * Returns display fields that describe the session's backend, or no fields if the farm has no
+   * matching backend.
+   */
   public Fields shown(HttpSession session) {
     HttpSession placed = place(session).session();
     Service service = placed == null ? null : config.service(placed.key());

@@ -21,12 +21,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The one connection to a farm's Pound, for its source and its sink: a second one would silence the
- * first. Kept open from {@link #open} to {@link #close} on every member, leader or not, and
- * connected again when it breaks.
+ * Maintains the single connection to a farm's Pound, which the source and the sink share because a
+ * second connection would stop the events on the first. Every member keeps the link open from
+ * {@link #open} to {@link #close}, and reconnects after failures.
  *
- * <p>A thread of its own reads it and does nothing else, for Pound's HTTP traffic waits for whoever
- * does not read (after some 278 frames). What takes longer is done by the executor.
+ * <p>A dedicated thread only reads the socket, because Pound's HTTP traffic stalls after about 278
+ * unread frames. Slower work runs on the executor.
  */
 public final class PoundLink implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PoundLink.class);
@@ -53,9 +53,9 @@ public final class PoundLink implements AutoCloseable {
   private volatile @Nullable PeerProcess written;
 
   /**
-   * A link that is not open yet.
+   * Creates a link that is not yet open.
    *
-   * @param executor what takes longer than a reading thread may take; one thread
+   * @param executor a single-threaded executor for work that is too slow for the reader thread
    */
   public PoundLink(PoundLinkConfig config, FarmFile farm, Executor executor) {
     this.config = config;
@@ -73,35 +73,35 @@ public final class PoundLink implements AutoCloseable {
     this.reader = Threads.newDaemon("pound-" + config.farm(), this::read);
   }
 
-  /** Begins to connect; returns at once. */
+  /** Starts connecting in the background and returns immediately. */
   public void open() {
     reader.start();
   }
 
-  /** How Pound is reached. */
+  /** Returns the connection settings. */
   public PoundLinkConfig config() {
     return config;
   }
 
-  /** The farm's configuration. */
+  /** Returns the tracker of the farm's pound.cfg. */
   public FarmFile farm() {
     return farm;
   }
 
-  /** Translates between Pound's timestamps and cluster time. */
+  /** Returns the converter between Pound's timestamps and cluster time. */
   public PoundTime time() {
     return time;
   }
 
-  /** What Pound was seen to hold. */
+  /** Returns the local copy of the sessions that Pound has reported. */
   public Mirror mirror() {
     return mirror;
   }
 
   /**
-   * The connection as it is now.
+   * Returns the current connection.
    *
-   * @throws LinkException if there is none; says why
+   * @throws LinkException with the reason, if Pound is not connected
    */
   public PoundConnection connection() throws LinkException {
     PoundConnection now = connection;
@@ -115,7 +115,7 @@ public final class PoundLink implements AutoCloseable {
     return now;
   }
 
-  /** Whether a connection is still open. */
+  /** Returns whether {@code other} is still the current connection. */
   public boolean isCurrent(PoundConnection other) {
     return other.equals(connection);
   }
@@ -134,43 +134,49 @@ public final class PoundLink implements AutoCloseable {
     return path;
   }
 
-  /** How many sessions clients made or used in its Pound, as far as it was heard. */
+  /** Returns the number of session additions and updates that Pound reported outside dumps. */
   long traffic() {
     return frames.traffic();
   }
 
-  /** How often it told what may be of a service outside of listeners. */
+  /**
+   * Returns the number of events that were ignored because they may belong to a service outside any
+   * listener.
+   */
   long global() {
     return frames.global();
   }
 
-  /** A sink has written the table into that process. */
+  /** Records that the sink has written the replicated sessions to the given Pound process. */
   public void written(PeerProcess process) {
     written = process;
   }
 
   /**
-   * Whether the connected process needs a full write, because it is not the one that was written
-   * last or because the clock has stepped forward since.
+   * Returns whether the connected Pound needs a full write, because it is not the process that was
+   * last written or because the clock has since stepped forward.
    */
   public boolean isUnwritten() {
     PoundConnection now = connection;
     return now != null && (!now.peer().process().equals(written) || time.needsRewrite());
   }
 
-  /** The process that was connected last; null if none was. */
+  /** Returns the most recently connected Pound process, or null if there was none. */
   @Nullable PeerProcess lastProcess() {
     return lastProcess;
   }
 
-  /** The process that was written last; null if none was. */
+  /**
+   * Returns the Pound process to which the replicated sessions were last written, or null if there
+   * was none.
+   */
   @Nullable PeerProcess written() {
     return written;
   }
 
   /**
-   * How long to wait before a Pound that told of nothing is asked again; zero for one that may be
-   * asked at once.
+   * Returns how long to wait before rechecking a Pound that sends no session events. Zero means
+   * that a dump may be requested now.
    */
   public Duration deafPause(PoundConnection on) {
     Dump last = on.lastDump();
@@ -179,8 +185,8 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Asks a Pound again that told of nothing, when it is time to. To be called now and then; waits
-   * for Pound, within {@link PoundLinkConfig#answerTimeout}.
+   * Rechecks a Pound that sends no session events, if the backoff has elapsed. Call periodically.
+   * Blocks while waiting for Pound, subject to {@link PoundLinkConfig#answerTimeout}.
    */
   public void askDeafAgain() {
     PoundConnection now = connection;
@@ -202,7 +208,7 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  /** The sink hears which sessions Pound dropped; it returns at once. */
+  /** Sets the sink's callback for sessions that Pound has deleted. The callback must not block. */
   public void whenGone(Consumer<HttpKey> by) {
     frames.whenGone(by);
   }
@@ -212,18 +218,18 @@ public final class PoundLink implements AutoCloseable {
     return sent;
   }
 
-  /** Returns whether a standby's routine write should now be verified by a dump. */
+  /** Returns whether standby sync should now verify its writes with a dump. */
   public boolean isReadBackDue() {
     return isUnwritten() || sent.isFull() || frames.isReadBackDue();
   }
 
-  /** Who hears of what happens; one at most. */
+  /** Sets the single listener for link events, replacing any previous listener. */
   void listen(LinkListener by) {
     listener = by;
     frames.listen(by);
   }
 
-  /** How it stands. Never blocks. */
+  /** Returns the current status of the link. Never blocks. */
   public LinkStatus status() {
     PoundConnection now = connection;
     Dump dump = now == null ? null : now.lastDump();
@@ -243,14 +249,17 @@ public final class PoundLink implements AutoCloseable {
         warnings);
   }
 
-  // ---- the reading thread ----
+  // Runs on the reader thread: connects to Pound, reads its events, and reconnects with a backoff
+  // until the link is closed.
 
   private void read() {
     Backoff backoff = config.reconnect().newBackoff();
     while (!closing) {
       boolean useful = false;
       try {
-        farm.refresh(); // it says whose the socket is, and its name
+        farm
+            .refresh(); // The socket's path and expected owner come from pound.cfg, which was just
+                        // read again.
         path = config.socket(farm.nameInPound());
         useful = follow(PoundSocket.connect(path));
       } catch (LinkException e) {
@@ -258,7 +267,7 @@ public final class PoundLink implements AutoCloseable {
       } catch (IOException e) {
         health.broken(unreachable(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
-        // LinkageError: the native part of jnr could not be unpacked or loaded.
+        // A LinkageError means that jnr's native library could not be unpacked or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
         health.broken(unreachable("internal error: " + e));
@@ -276,7 +285,10 @@ public final class PoundLink implements AutoCloseable {
     return WarningCatalogue.POUND_UNREACHABLE.with(path + ": " + why);
   }
 
-  /** Follows one connection to its end; says whether it was of use. */
+  /**
+   * Reads from one connection until it ends. Returns whether a dump completed and no protocol error
+   * occurred.
+   */
   private boolean follow(PoundSocket socket) throws IOException {
     PoundConnection now = begin(socket);
     Warning end = unreachable("Pound closed the connection");
@@ -309,7 +321,7 @@ public final class PoundLink implements AutoCloseable {
         mirror.clear();
         lastProcess = peer.process();
       }
-      // Once more, for it may have been changed just before this process has read it.
+      // Read pound.cfg again, because it may have changed just before this Pound process started.
       farm.refresh();
       farm.bind(peer);
       PoundConnection now = new PoundConnection(config, socket, peer, farm, frames);
@@ -328,12 +340,12 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  /** False if the connection should be made anew. */
+  /** Handles a completed dump on the reader thread. Returns false to force a reconnect. */
   private boolean dumped(PoundConnection now, Dump dump) {
     PeerProcess process = now.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int times = deaf.passed(process, System.nanoTime());
-      if (times <= 2) { // it is asked again and again
+      if (times <= 2) { // Log only the first two failures, because the check repeats indefinitely.
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
                 + " {}",
@@ -341,7 +353,10 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             times == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      return times > 1; // another's connection may have silenced ours: a new one cures that, once
+      return times
+          > 1; // Reconnect after the first failure only. That restores the events if another
+               // program's
+      // connection had stopped them.
     }
     if (dump.proves()) {
       deaf.lifted();
@@ -357,7 +372,10 @@ public final class PoundLink implements AutoCloseable {
     return true;
   }
 
-  /** What is absent is only believed of a dump that is whole and live. */
+  /**
+   * Removes the sessions that a dump lacks, but only if Pound was shown to send events. If the dump
+   * may be incomplete, only expired sessions are removed.
+   */
   private void settle(Dump dump) {
     List<Mirrored> absent = List.of();
     if (dump.proves()) {
@@ -373,7 +391,7 @@ public final class PoundLink implements AutoCloseable {
     listener.dumped(dump, absent);
   }
 
-  /** Does something on the link's other thread. */
+  /** Runs a task on the link's executor. The task is skipped if the executor has shut down. */
   public void later(Runnable task) {
     try {
       executor.execute(task);
@@ -399,7 +417,10 @@ public final class PoundLink implements AutoCloseable {
     }
   }
 
-  /** Leaves Pound so that the next connection hears it; waits for that, within bounds. */
+  /**
+   * Disconnects gracefully, so that Pound still sends events to the next connection. Waits at most
+   * four times the close timeout.
+   */
   @Override
   public void close() {
     sleeping.lock();

@@ -9,26 +9,31 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * How a farm's Pound is reached and followed. A value object; {@link #of} has the defaults, the
- * {@code with} methods change one.
+ * Immutable settings for connecting to one farm's Pound and replicating its sessions. Start with
+ * {@link #of} for the defaults, and change values with the {@code with} methods.
  *
- * @param socketDirectory where Pound makes its socket; 2.8a.15 always uses {@code /tmp}
+ * @param socketDirectory the directory of Pound's session socket; Pound 2.8a.15 always uses {@code
+ *     /tmp}
  * @param farm the farm's name, see {@link Scope#farm}
- * @param user who may own the socket beside root; if absent, this process's own user and the one
- *     that the farm's pound.cfg names
- * @param maxSessions how many sessions are followed; what comes beyond is counted and left out
- * @param dumpQuiet ends a dump where the kernel does not tell how much of our output is unread
- * @param answerTimeout a Pound that takes and sends nothing for so long does not answer
- * @param reconnect how long to wait before connecting again: the first time, and at most
- * @param deafCheck when a Pound that told of nothing is asked again: the first time, and at most;
- *     each time leaves a session of ours there until its next sweep
- * @param drainQuiet on closing, a connection silent for so long is drained
- * @param closeTimeout how long each step of closing may take
- * @param deleteHold how long a deletion before its time is held back
- * @param thinning how often a refresh is told
- * @param expiry when and how often the leader removes what no Pound deletes
- * @param adopt what becomes of sessions that Pound has when this node begins to lead
- * @param clock this host's
+ * @param user the user besides root who may own the socket; if empty, this process's user and the
+ *     user in the farm's pound.cfg may own it
+ * @param maxSessions the maximum number of tracked sessions; further sessions are counted and
+ *     ignored
+ * @param dumpQuiet the idle time that ends a session dump if the kernel does not report the
+ *     socket's send queue size
+ * @param answerTimeout how long Pound may neither read nor send before it counts as unresponsive
+ * @param reconnect the initial and maximum delay before reconnecting
+ * @param deafCheck the initial and maximum delay before probing a Pound that sends no session
+ *     events; each probe leaves a test session in Pound until its next expiry sweep
+ * @param drainQuiet the idle time after which a closing connection counts as drained
+ * @param closeTimeout the timeout for each step of closing
+ * @param deleteHold how long the deletion of an unexpired session is delayed before it is
+ *     replicated
+ * @param thinning limits how often a session's last-access time is replicated
+ * @param expiry when the leader removes expired sessions that no Pound has deleted
+ * @param adopt whether to replicate the sessions that Pound already has when this member becomes
+ *     leader
+ * @param clock this host's clock
  */
 public record PoundLinkConfig(
     Path socketDirectory,
@@ -47,7 +52,7 @@ public record PoundLinkConfig(
     Adopt adopt,
     HostClock clock) {
 
-  /** The directory that Pound 2.8a.15 has built in. */
+  /** The socket directory that is hard-coded in Pound 2.8a.15. */
   public static final Path DEFAULT_DIRECTORY = Path.of("/tmp");
 
   /** The default of {@code http.max-sessions}. */
@@ -61,14 +66,19 @@ public record PoundLinkConfig(
   }
 
   /**
-   * Waiting times between attempts, such as to connect: doubled from {@code least} to {@code most}.
-   * A killed worker is back within 10 to 30 ms, and listens 2 s before it serves.
+   * Exponential backoff between retries: the delay doubles from {@code least} up to {@code most}.
    */
   public record BackOff(Duration least, Duration most) {
-    /** From 20 ms to 2 s. */
+    /**
+     * The reconnect backoff, from 20 ms to 2 s. A killed Pound worker restarts within 10 to 30 ms,
+     * and listens for 2 s before it serves requests.
+     */
     public static final BackOff DEFAULT = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
 
-    /** From 5 s to 60 s: Pound's sweep takes away what the one before has left. */
+    /**
+     * The backoff for probing a Pound that sends no session events, from 5 s to 60 s. At the
+     * maximum, Pound has time to expire the previous probe's test session.
+     */
     public static final BackOff DEAF = new BackOff(Duration.ofSeconds(5), Duration.ofSeconds(60));
 
     private static final int MAX_DOUBLINGS = 20;
@@ -82,23 +92,25 @@ public record PoundLinkConfig(
   }
 
   /**
-   * The leader's own expiry: TTL, thinning interval and {@code grace} after the last access.
+   * Settings for the leader's removal of expired sessions that no Pound has deleted. A session is
+   * removed when its TTL, the refresh throttling interval and {@code grace} have passed since its
+   * last access.
    *
-   * <p>It is for what no Pound deletes, so it has to come after Pound's own. Pound 2.8a.15 sweeps
-   * when 60 s have passed, but looks at its clock only every {@code Alive} seconds: with {@code
-   * Alive 59} a sweep comes 118 s after the one before, later if the same thread waits for dead
-   * backends. A third minute leaves room for that, and for what Pound tells in whole seconds.
+   * <p>This removal must come after Pound's own expiry. Pound 2.8a.15 sweeps expired sessions after
+   * 60 s, but checks its clock only every {@code Alive} seconds. With {@code Alive 59}, sweeps are
+   * 118 s apart, or more if the same thread waits for dead backends. The default grace of three
+   * minutes covers that, and Pound's rounding to whole seconds.
    *
-   * @param grace more than the longest time between two sweeps of Pound's
-   * @param interval between two looks at the table
+   * @param grace must exceed the longest time between two of Pound's sweeps
+   * @param interval the time between two scans of the replicated state
    */
   public record Expiry(Duration grace, Duration interval) {
-    /** 180 s, and a look each 30 s. */
+    /** A grace period of 180 s, and a scan every 30 s. */
     public static final Expiry DEFAULT =
         new Expiry(Duration.ofSeconds(180), Duration.ofSeconds(30));
   }
 
-  /** The defaults, for a farm whose socket is in {@code /tmp}. */
+  /** Returns the default settings for a farm whose socket is in {@code /tmp}. */
   public static PoundLinkConfig of(String farm) {
     return new PoundLinkConfig(
         DEFAULT_DIRECTORY,
@@ -118,67 +130,75 @@ public record PoundLinkConfig(
         HostClock.system());
   }
 
-  /** The farm's socket. */
+  /** Returns the path of the farm's session socket. */
   public Path socket() {
     return socket(farm);
   }
 
-  /** The same, of a Pound that has the farm's name with blanks or quotes around it. */
+  /**
+   * Returns the socket path for the farm name as Pound spells it, which may include spaces or
+   * quotes.
+   */
   Path socket(String nameInPound) {
     return socketDirectory.resolve("ssync_" + nameInPound + ".socket");
   }
 
-  /** With the socket in another directory. */
+  /** Returns a copy with the given socket directory. */
   public PoundLinkConfig withSocketDirectory(Path value) {
     return with(draft -> draft.socketDirectory = value);
   }
 
-  /** With another owner of the socket. */
+  /** Returns a copy that accepts the given user as the socket's owner. */
   public PoundLinkConfig withUser(Optional<String> value) {
     return with(draft -> draft.user = value);
   }
 
-  /** With another bound of sessions. */
+  /** Returns a copy with the given limit on tracked sessions. */
   public PoundLinkConfig withMaxSessions(int value) {
     return with(draft -> draft.maxSessions = value);
   }
 
-  /** With another silence that ends a dump. */
+  /** Returns a copy with the given idle time after which a session dump counts as complete. */
   public PoundLinkConfig withDumpQuiet(Duration value) {
     return with(draft -> draft.dumpQuiet = value);
   }
 
-  /** With more or less patience. */
+  /** Returns a copy with the given timeout for Pound's responses. */
   public PoundLinkConfig withAnswerTimeout(Duration value) {
     return with(draft -> draft.answerTimeout = value);
   }
 
-  /** With other times at which a deaf Pound is asked again. */
+  /** Returns a copy with the given backoff for probing a Pound that sends no session events. */
   public PoundLinkConfig withDeafCheck(BackOff value) {
     return with(draft -> draft.deafCheck = value);
   }
 
-  /** With another hold of deletions. */
+  /** Returns a copy with the given delay for replicating the deletion of an unexpired session. */
   public PoundLinkConfig withDeleteHold(Duration value) {
     return with(draft -> draft.deleteHold = value);
   }
 
-  /** With another thinning. */
+  /**
+   * Returns a copy with the given limit on how often a session's last-access time is replicated.
+   */
   public PoundLinkConfig withThinning(Thinning value) {
     return with(draft -> draft.thinning = value);
   }
 
-  /** With another expiry. */
+  /** Returns a copy with the given settings for removing expired sessions. */
   public PoundLinkConfig withExpiry(Expiry value) {
     return with(draft -> draft.expiry = value);
   }
 
-  /** With another policy on sessions that are there already. */
+  /**
+   * Returns a copy with the given policy for sessions that Pound already has when this member
+   * becomes leader.
+   */
   public PoundLinkConfig withAdopt(Adopt value) {
     return with(draft -> draft.adopt = value);
   }
 
-  /** With another clock. */
+  /** Returns a copy that uses the given clock. */
   public PoundLinkConfig withClock(HostClock value) {
     return with(draft -> draft.clock = value);
   }
@@ -189,7 +209,7 @@ public record PoundLinkConfig(
     return draft.config();
   }
 
-  /** A copy while one value of it is changed. */
+  /** A mutable copy of the settings, used by the {@code with} methods. */
   private final class Draft {
     private Path socketDirectory = socketDirectory();
     private String farm = farm();

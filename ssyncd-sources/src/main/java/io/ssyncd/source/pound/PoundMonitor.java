@@ -9,22 +9,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds a dead, hung or deaf Pound, even if it has no traffic, and without dumps. One thread calls
- * {@link #check} a few times a second.
+ * Detects a Pound that has died, hangs or sends no session events. Detection needs neither client
+ * traffic nor a session dump. One thread calls {@link #check} a few times per second.
  *
- * <p>A stopped process shows in {@code /proc}. Other hangs are found by a ping: a frame that Pound
- * reads and ignores. Pound logs a line for each frame, so pings are rare where {@code /proc} shows
- * the process.
+ * <p>A stopped process is visible in {@code /proc}. Other hangs are detected with a ping, which is
+ * a frame that Pound reads and ignores. Pound logs a line for each frame, so pings are rare if the
+ * process is visible in {@code /proc}.
  */
 public final class PoundMonitor {
   private static final Duration PING_INTERVAL = Duration.ofSeconds(30);
 
-  /** For a Pound in another pid namespace. */
+  /**
+   * Applies when Pound runs in another PID namespace, so that {@code /proc} does not show its
+   * state.
+   */
   private static final Duration PING_INTERVAL_WITHOUT_PROC = Duration.ofSeconds(1);
 
   private static final Duration PING_TIMEOUT = Duration.ofSeconds(2);
 
-  /** A shorter stop, or a shorter reconnection to a running process, is no outage. */
+  /**
+   * A process suspension or a reconnection that is shorter than this does not count as an outage.
+   */
   private static final Duration GRACE = Duration.ofMillis(1_200);
 
   private static final Readiness CONNECTING =
@@ -42,7 +47,7 @@ public final class PoundMonitor {
   private long runningNanos;
   private long pingNanos;
 
-  /** Creates a monitor of that link's Pound. */
+  /** Creates a monitor for the Pound process that {@code link} connects to. */
   public PoundMonitor(PoundLink link) {
     this(link, PING_INTERVAL, PING_TIMEOUT);
   }
@@ -53,7 +58,10 @@ public final class PoundMonitor {
     this.pingTimeout = pingTimeout;
   }
 
-  /** Returns whether Pound runs and reports its sessions. Its configuration is not considered. */
+  /**
+   * Returns whether Pound is running and sending session events. Pound's configuration is not
+   * checked.
+   */
   public Readiness check() {
     long now = System.nanoTime();
     PoundConnection connection = link.connected();
@@ -99,7 +107,10 @@ public final class PoundMonitor {
         : Readiness.READY;
   }
 
-  /** Reports a lost connection without waiting for {@link #check}. Never blocks; for any thread. */
+  /**
+   * Reports a lost connection without waiting for {@link #check}. Never blocks, and may be called
+   * from any thread.
+   */
   public Readiness connectionState() {
     return link.connected() == null ? CONNECTING : Readiness.READY;
   }
@@ -115,7 +126,10 @@ public final class PoundMonitor {
         : Readiness.unavailable("Pound is not reachable (" + problem.code() + ")");
   }
 
-  /** Sends a ping when one is due, and returns whether the last one is still unread. */
+  /**
+   * Sends a ping if one is due, and returns whether Pound has failed to read the previous ping
+   * within the timeout.
+   */
   private boolean isPingOverdue(PoundConnection connection, long now) {
     if (connection.isPingUnread()) {
       return now - pingNanos > pingTimeout.toNanos();

@@ -16,13 +16,13 @@ import jnr.unixsocket.UnixSocketChannel;
 import jnr.unixsocket.UnixSocketOptions;
 
 /**
- * A connected UNIX stream socket in blocking mode, with a bound on how long a write may block.
+ * A connected UNIX stream socket in blocking mode, with a write timeout.
  *
- * <p>One thread reads and closes, others may write; {@link #close} must only be called when nobody
- * is in a write, for the kernel gives its number to the next file.
+ * <p>One thread reads and closes the socket; other threads may write. Do not call {@link #close}
+ * during a write, because the kernel reuses the file descriptor number.
  */
 final class PoundSocket implements Closeable {
-  /** How long one write or connect waits before its caller can look around. */
+  /** The maximum time that a single write or connect call blocks. */
   static final Duration PATIENCE = Duration.ofMillis(200);
 
   private final UnixSocketChannel channel;
@@ -34,10 +34,10 @@ final class PoundSocket implements Closeable {
   }
 
   /**
-   * Connects.
+   * Connects to the socket at {@code path}.
    *
-   * @throws LinkException naming the path and why it cannot be done; a full backlog (Pound listens
-   *     with 2) is one that passes
+   * @throws LinkException with the path and the cause; a full listen backlog (Pound's is 2) is a
+   *     transient failure
    */
   static PoundSocket connect(Path path) throws IOException {
     if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
@@ -78,34 +78,37 @@ final class PoundSocket implements Closeable {
         : Character.toLowerCase(message.charAt(0)) + message.substring(1);
   }
 
-  /** Who listened on the other side. */
+  /** Returns the credentials of the process that listens on the socket. */
   Credentials peer() throws IOException {
     return channel.getOption(UnixSocketOptions.SO_PEERCRED);
   }
 
-  /** The kernel's view, for the thread that reads. */
+  /** Returns the view of the kernel's socket buffers that belongs to the reader thread. */
   SocketQueue queue() {
     return queue;
   }
 
-  /** The same, for a thread that sends. */
+  /**
+   * Returns a new view of the kernel's socket buffers for a sending thread, because a view is not
+   * thread-safe.
+   */
   SocketQueue sendersQueue() {
     return new SocketQueue(channel.getFD());
   }
 
   /**
-   * The most bytes that one write hands to the kernel as one piece: a piece is taken whole or not
-   * at all, and read whole. {@code unix_stream_sendmsg} cuts at half of the send buffer less 64.
+   * Returns the largest write that the kernel accepts and delivers atomically. {@code
+   * unix_stream_sendmsg} splits writes at half of the send buffer size minus 64 bytes.
    */
   int pieceBytes() throws IOException {
     return channel.getOption(UnixSocketOptions.SO_SNDBUF) / 2 - 64;
   }
 
   /**
-   * Reads what there is.
+   * Reads the available bytes.
    *
-   * @param into a direct buffer; its position moves
-   * @return how many bytes; 0 for none now; -1 at the end
+   * @param into a direct buffer, whose position is advanced
+   * @return the number of bytes read, 0 if none are available, or -1 at the end of the stream
    */
   int read(ByteBuffer into) throws IOException {
     int n = Native.read(channel.getFD(), into);
@@ -125,10 +128,10 @@ final class PoundSocket implements Closeable {
   }
 
   /**
-   * Writes as much as there is room for, waiting {@link #PATIENCE} for it.
+   * Writes as many bytes as fit into the send buffer, waiting up to {@link #PATIENCE} for space.
    *
-   * @param from a direct buffer; its position moves
-   * @return how many bytes were taken; 0 if none in that time
+   * @param from a direct buffer, whose position is advanced
+   * @return the number of bytes written, or 0 on timeout
    */
   int write(ByteBuffer from) throws IOException {
     int n = Native.write(channel.getFD(), from);
@@ -143,7 +146,9 @@ final class PoundSocket implements Closeable {
     };
   }
 
-  /** Tells the other side that no more comes; it closes then, which is seen here as the end. */
+  /**
+   * Half-closes the socket. Pound then closes its side, and the reader sees the end of the stream.
+   */
   void endOutput() throws IOException {
     channel.shutdownOutput();
   }

@@ -19,12 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports what a farm's Pound holds and what happens there: the difference to the table first, then
- * each change, refreshes thinned and early deletions held.
+ * Ingests the sessions of one farm's Pound. It first publishes the differences from the replicated
+ * state, and then each change. Last-access updates are throttled, and deletions of unexpired
+ * sessions are delayed.
  *
- * <p>Three threads meet here: the node's, the one that reads the link, and the endpoint's worker.
- * One lock guards all state and is held for one session at a time; nothing is asked of the table by
- * the reading thread.
+ * <p>Three threads use this class: the node's thread, the socket reader thread and the endpoint's
+ * worker. One lock guards all state, and is held for one session at a time. The reader thread never
+ * queries the replicated state.
  */
 public final class PoundSource implements SessionSource {
   private static final Logger log = LoggerFactory.getLogger(PoundSource.class);
@@ -39,16 +40,22 @@ public final class PoundSource implements SessionSource {
   private final Reports reports;
   private final RecentlyCreated created = new RecentlyCreated();
 
-  /** Stays in place while the source is started, for the events that {@link #reports} defers. */
+  /**
+   * Stays set after ingest starts, in order to receive the session events that {@link #reports}
+   * does not handle yet.
+   */
   private @Nullable StandbyReports standby;
 
-  /** The clock error for which a rewrite was last requested. Used by the worker only. */
+  /**
+   * The clock error at which a rewrite of Pound's sessions was last requested. Only the worker
+   * thread uses this field.
+   */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
   /**
-   * A source that is stopped.
+   * Creates a source in the stopped state.
    *
-   * @param worker runs what the reading thread must not, one task at a time
+   * @param worker runs, one at a time, the tasks that must not run on the socket reader thread
    */
   public PoundSource(PoundLink link, Executor worker) {
     this.link = link;
@@ -83,7 +90,10 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** With {@code http.adopt = never}, only what clients do on the leader enters the cluster. */
+  /**
+   * Returns false with {@code http.adopt = never}, because only client activity on the leader is
+   * replicated in that case.
+   */
   @Override
   public boolean supportsStandby() {
     return config.adopt() != Adopt.NEVER;
@@ -110,7 +120,10 @@ public final class PoundSource implements SessionSource {
     return local;
   }
 
-  /** Keeps the naming of standby mode current, because the reading thread cannot ask for it. */
+  /**
+   * Updates whether standby mode identifies sessions by label or by position. The reader thread
+   * must not query that itself.
+   */
   private void renameStandby() {
     StandbyReports current;
     synchronized (lock) {
@@ -143,7 +156,10 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** Whether this source speaks for that process; if not, says so once. */
+  /**
+   * Returns whether this source may publish the sessions of the given Pound process. If Pound was
+   * restarted, notifies the intake once.
+   */
   private boolean accepted(PeerProcess process) {
     Intake to;
     synchronized (lock) {
@@ -165,9 +181,10 @@ public final class PoundSource implements SessionSource {
     return false;
   }
 
-  // ---- the worker ----
-
-  /** Reports what differs, if what is known of Pound is up to date; else its next dump will. */
+  /**
+   * Publishes the differences between Pound and the replicated state. Does nothing without a usable
+   * session dump, because the next dump triggers the comparison.
+   */
   private void catchUp() {
     PoundConnection now = link.connected();
     if (now == null || !accepted(now.peer().process())) {
@@ -180,8 +197,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * How to speak of its sessions. By positions also where nobody knows what its Pound has read:
-   * they mean the same on most members, and the others refuse what has another address.
+   * Chooses whether sessions are identified by label or by position in pound.cfg. Positions are
+   * used if some member cannot read labels, or if Pound's loaded configuration is unknown.
+   * Positions agree on most members, and the others reject a session whose backend address differs.
    */
   private Naming naming() {
     Intake to;
@@ -196,7 +214,9 @@ public final class PoundSource implements SessionSource {
     return running == null || !readsLabels ? new Naming.Positions() : new Naming.Labels(running);
   }
 
-  /** Brings what the cluster has of this farm under the labels that it is told by. */
+  /**
+   * Moves the farm's replicated sessions to the keys that result from the current service labels.
+   */
   private void relabel() {
     Intake to = speaking();
     if (to == null) {
@@ -221,24 +241,27 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Tells what Pound has and the table has not, or has older. Nothing is deleted here.
+   * Publishes the sessions that are missing or older in the replicated state. Deletes nothing.
    *
-   * <p>Only what that dump showed, or Pound told later. What the mirror has from before may be gone
-   * from Pound, and deleted from the table with good reason; a dump that proves nothing leaves it
-   * in the mirror all the same. If Pound still has it, its next event says so and is told then.
+   * <p>Only sessions that Pound reported in or after dump {@code sinceDump} are considered. Older
+   * entries in the mirror may be gone from Pound and rightly deleted from the replicated state,
+   * because an inconclusive dump does not remove them from the mirror. If Pound still has such a
+   * session, its next event publishes it.
    */
   private void compare(Naming naming, long sinceDump) {
     Long run;
     Intake to;
     synchronized (lock) {
-      // From here on the reading thread tells changes itself, so that none falls between.
+      // From here on the reader thread publishes changes itself, so no change is missed during the
+      // comparison.
       run = reports.reporting(naming);
       to = reports.intake();
     }
     if (run == null || to == null) {
       return;
     }
-    relabel(); // first, so that what is newer here comes after it
+    relabel(); // Relabelling runs first, so that newer local sessions overwrite the relabelled
+               // ones.
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
       HttpSession known = naming.known(table, key);
@@ -251,10 +274,10 @@ public final class PoundSource implements SessionSource {
         }
         Mirrored session = link.mirror().mirrored(key);
         if (session == null) {
-          continue; // Pound told meanwhile that it is gone
+          continue; // Pound has deleted the session in the meantime.
         }
         if (session.generation() < sinceDump) {
-          session.reported(null); // nobody knows what the table has of it
+          session.reported(null); // The replicated version of this session is unknown.
         } else {
           reports.compare(session, known, leftover && session.session().equals(found));
         }
@@ -268,8 +291,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Tells held deletions that are due, and forgets those that the table has made. To be called some
-   * times a second, by the worker.
+   * Publishes delayed deletions that are due, and stops tracking those that have been committed.
+   * The worker thread must call this method a few times per second.
    */
   public void tick() {
     requestRewriteAfterClockStep();
@@ -296,7 +319,10 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** Has the leader rewrite its Pound like a restarted one, once for each step of the clock. */
+  /**
+   * After a forward step of the clock, makes the leader rewrite all sessions to Pound as if Pound
+   * had restarted. Acts once per step.
+   */
   private void requestRewriteAfterClockStep() {
     if (!link.time().needsRewrite()) {
       rewriteRequestedAtError = OptionalLong.empty();
@@ -321,7 +347,10 @@ public final class PoundSource implements SessionSource {
     to.replaced();
   }
 
-  /** All members read labels now, or it has come to be known what its Pound has read. */
+  /**
+   * Compares all sessions again if their key format has changed. That happens when all members
+   * start to support labels, or when Pound's loaded configuration becomes known.
+   */
   private void speakAsIsDueNow() {
     Naming now = naming();
     boolean changed;
@@ -333,7 +362,10 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** Proposes the removal of what outlived its TTL and no Pound deletes. Worker only. */
+  /**
+   * Proposes the deletion of sessions that have outlived their TTL and that no Pound has deleted.
+   * Must be called on the worker thread.
+   */
   public void expire() {
     Intake to = speaking();
     if (to == null) {
@@ -362,8 +394,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * The intake, while this source knows what its Pound does: connected to the right process, which
-   * is not deaf. A deaf or absent Pound neither deletes nor expires anything.
+   * Returns the intake if this source is publishing and Pound is connected and sending session
+   * events; otherwise null. Without session events, no session may be deleted or expired.
    */
   private @Nullable Intake speaking() {
     PoundConnection now = link.connected();
@@ -376,7 +408,7 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  // ---- anybody ----
+  // The following methods may be called from any thread.
 
   @Override
   public SourceStatus status() {
@@ -403,7 +435,10 @@ public final class PoundSource implements SessionSource {
     return link.traffic();
   }
 
-  /** Whether it tells each change: it is started and has seen what its Pound holds. */
+  /**
+   * Returns whether this source publishes each change, which requires that it is started and has
+   * read Pound's sessions.
+   */
   public boolean reporting() {
     synchronized (lock) {
       return reports.state() == Reports.State.REPORTING;
@@ -419,14 +454,14 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** What it has done; for metrics. */
+  /** Returns the counters that are exported as metrics. */
   public SourceCounters counters() {
     synchronized (lock) {
       return reports.counters();
     }
   }
 
-  /** What the link tells. */
+  /** Handles the connection and session events from Pound. */
   private final class Listener implements LinkListener {
     @Override
     public void connected(PeerProcess process) {

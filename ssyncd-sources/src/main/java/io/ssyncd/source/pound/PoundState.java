@@ -12,13 +12,17 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which listeners, services and backends of a Pound are disabled, as {@code poundctl -X -C} of
- * 2.8a.15 lists them: an element a line. Services outside of listeners are left out.
+ * Parses the output of {@code poundctl -X -C} (Pound 2.8a.15) to find the disabled listeners,
+ * services and backends. The output has one XML element per line. Services outside of listeners are
+ * ignored.
  */
 final class PoundState {
   private static final int MAX_LINE_BYTES = 8 * 1024;
 
-  /** Names and addresses are printed as they are, so only what stands around them counts. */
+  /**
+   * poundctl prints names and addresses without escaping, so the patterns match only the
+   * surrounding text.
+   */
   private static final Pattern LISTENER =
       Pattern.compile("<listener index=\"(\\d+)\" .* status=\"(\\w+)\">", Pattern.DOTALL);
 
@@ -33,7 +37,7 @@ final class PoundState {
           Pattern.DOTALL);
 
   /**
-   * A part of a Pound by its positions.
+   * Identifies a Pound listener, service or backend by its indexes.
    *
    * @param service -1 for a listener
    * @param backend -1 for a listener or a service
@@ -42,7 +46,10 @@ final class PoundState {
 
   private PoundState() {}
 
-  /** Each part, in the order of the list, and whether it is disabled. */
+  /**
+   * Returns a map from each listener, service and backend to whether it is disabled, in output
+   * order.
+   */
   static Map<Part, Boolean> read(InputStream from, long mostBytes) throws IOException {
     Map<Part, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);

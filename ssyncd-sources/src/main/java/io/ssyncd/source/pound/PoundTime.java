@@ -6,24 +6,33 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 
 /**
- * Translates between Pound's timestamps, which follow this host's wall clock, and {@linkplain
- * HostClock#clusterMillis cluster time}. Sessions are translated where they cross the socket, so
- * all other code sees cluster time only. Thread-safe.
+ * Converts between Pound's timestamps, which follow this host's wall clock, and {@linkplain
+ * HostClock#clusterMillis cluster time}. Sessions are converted when they are read from or written
+ * to Pound's socket, so all other code sees only cluster time. Thread-safe.
  */
 public final class PoundTime {
-  /** How many earlier clock errors are remembered; the smallest is forgotten first. */
+  /** The maximum number of past clock offsets to remember. The smallest offset is evicted first. */
   private static final int MAX_EARLIER_ERRORS = 8;
 
-  /** Clocks that differ by less are not corrected, so such a timestamp is not in the future. */
+  /**
+   * Clock differences below this value are not corrected, so a timestamp within it does not count
+   * as being in the future.
+   */
   private static final long TOLERANCE_MS = HostClock.LEAST_JUMP.toMillis();
 
   private final HostClock clock;
   private final FarmFile farm;
 
-  /** The clock errors under which Pound may have stamped sessions that it still holds. */
+  /**
+   * Past offsets of the wall clock from cluster time, in milliseconds. Pound may still hold
+   * timestamps that were taken at any of them.
+   */
   private final NavigableSet<Long> errors = new TreeSet<>();
 
-  /** The smallest clock error since Pound's sessions were last rewritten. */
+  /**
+   * The smallest offset of the wall clock from cluster time since Pound's sessions were last
+   * rewritten.
+   */
   private long lowestErrorMs;
 
   PoundTime(HostClock clock, FarmFile farm) {
@@ -33,7 +42,7 @@ public final class PoundTime {
     errors.add(lowestErrorMs);
   }
 
-  /** The current {@link HostClock#errorMillis}. */
+  /** Returns and remembers the current {@link HostClock#errorMillis}. */
   public synchronized long errorMs() {
     long error = clock.errorMillis();
     lowestErrorMs = Math.min(lowestErrorMs, error);
@@ -44,8 +53,9 @@ public final class PoundTime {
   }
 
   /**
-   * A session that Pound reported, in cluster time. A timestamp that would lie in the future was
-   * taken before the clock stepped back, and is translated with the error of that period.
+   * Converts a session's timestamp from Pound's clock to cluster time. A timestamp that would lie
+   * in the future was taken before the clock stepped back, so it is converted with the clock offset
+   * of that period.
    */
   synchronized HttpSession toCluster(HttpSession session) {
     long error = errorMs();
@@ -55,8 +65,8 @@ public final class PoundTime {
   }
 
   /**
-   * Limits the timestamp of a session that is to be replicated to the present. Pound may hold later
-   * ones from before this daemon started, and they would win every comparison.
+   * Caps a session's timestamp at the current time before replication. Pound may hold future
+   * timestamps from before this daemon started, and those would win every comparison.
    */
   HttpSession notInFuture(HttpSession session) {
     long aheadMs = session.lastAccessMs() - clock.clusterMillis() / 1000 * 1000;
@@ -69,15 +79,18 @@ public final class PoundTime {
   }
 
   /**
-   * Whether the clock has stepped forward so far that Pound will expire sessions more than a
-   * quarter of their TTL early, unless they are rewritten. A smaller step does not justify
+   * Returns whether the clock has stepped forward so far that Pound will expire sessions more than
+   * a quarter of their TTL early, unless they are rewritten. A smaller step does not justify
    * rewriting a Pound that serves traffic.
    */
   public boolean needsRewrite() {
     return agedByMs() > 0;
   }
 
-  /** Backdates a session to the age that Pound may assume for it while {@link #needsRewrite}. */
+  /**
+   * Moves a session's timestamp back by the size of the clock's forward step, to match the age that
+   * Pound sees. Has an effect only while {@link #needsRewrite} is true.
+   */
   public HttpSession withPoundAge(HttpSession session) {
     return shifted(session, -agedByMs());
   }
@@ -94,9 +107,10 @@ public final class PoundTime {
   }
 
   /**
-   * All sessions were rewritten.
+   * Records that all sessions were rewritten to Pound.
    *
-   * @param errorAtStartMs {@link #errorMs} before the write, so that a step during it is noticed
+   * @param errorAtStartMs the value of {@link #errorMs} before the write, so that a clock step
+   *     during the write is detected
    */
   public synchronized void rewritten(long errorAtStartMs) {
     lowestErrorMs = errorAtStartMs;

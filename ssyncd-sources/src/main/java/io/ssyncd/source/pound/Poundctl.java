@@ -18,24 +18,27 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Asks Pound through its control socket what sessions it holds ({@code poundctl -X}): where they
- * are and which backend they have, not when they were used. Unlike the session socket this works
- * with a Pound that is deaf, and disturbs nobody.
+ * Lists Pound's sessions by running {@code poundctl -X} against its control socket. The list has
+ * each session's service and backend, but no last-access time. Unlike the session socket, this
+ * works when Pound sends no session events, and does not disrupt other connections.
  *
- * <p>Only keys of up to {@value #MAX_KEY_BYTES} bytes: the tool of 2.8a.15 has no room for longer
- * ones, and may die of them.
+ * <p>Only keys of up to {@value #MAX_KEY_BYTES} bytes are supported. Longer keys overflow a buffer
+ * in poundctl 2.8a.15 and may crash it.
  */
 public final class Poundctl {
-  /** {@code KEY_SIZE} of Pound 2.8a.15. */
+  /** The value of {@code KEY_SIZE} in the source of Pound 2.8a.15. */
   public static final int MAX_KEY_BYTES = 127;
 
-  /** More than a session of the longest key takes: each byte of it may come as two. */
+  /** An upper bound on the output for one session. Escaping can double the length of the key. */
   private static final long SESSION_BYTES = 512;
 
   private static final long OTHER_BYTES = 1 << 20;
   private static final int MAX_COMPLAINT_BYTES = 500;
 
-  /** What it ends with when its output was given up; a shell and the JVM say it so. */
+  /**
+   * The exit code of a process that was killed by SIGPIPE, which happens when ssyncd stops reading
+   * its output.
+   */
   private static final int SIGPIPE = 128 + 13;
 
   private static final Duration LAST_STEP = Duration.ofSeconds(2);
@@ -44,28 +47,28 @@ public final class Poundctl {
   private final long mostBytes;
 
   /**
-   * For one Pound.
+   * Creates a client for one Pound instance.
    *
-   * @param maxSessions a list of more than that is given up
+   * @param maxSessions determines the output size limit; a longer listing fails
    */
   public Poundctl(PoundctlTool tool, int maxSessions) {
     this.tool = tool;
     this.mostBytes = OTHER_BYTES + maxSessions * SESSION_BYTES;
   }
 
-  /** Takes what is listed. */
+  /** Receives the sessions that poundctl lists. */
   @FunctionalInterface
   public interface Sessions {
-    /** One session of a numbered listener; called by a thread of its own. */
+    /** Called on a separate reader thread for each session that belongs to a listener. */
     void session(long listener, long service, Bytes key, long backend);
   }
 
   /**
    * Lists all sessions.
    *
-   * @param to hears of each; what it heard is not to be used if this call fails
-   * @throws IOException if the tool cannot be run, fails, takes too long, or says what cannot be
-   *     understood; names the tool
+   * @param to receives each session; discard the results if this method throws
+   * @throws IOException if poundctl cannot be run, fails, times out or prints invalid output; the
+   *     message names the program
    */
   public void list(Sessions to) throws IOException, InterruptedException {
     run(
@@ -76,17 +79,20 @@ public final class Poundctl {
         });
   }
 
-  /** Which parts of Pound are disabled; fails as {@link #list} does. */
+  /**
+   * Returns whether each of Pound's listeners, services and backends is disabled. Throws in the
+   * same cases as {@link #list}.
+   */
   Map<PoundState.Part, Boolean> state() throws IOException, InterruptedException {
     return run(List.of("-X", "-C"), from -> PoundState.read(from, mostBytes));
   }
 
-  /** Gives Pound a command that it does not answer; fails as {@link #list} does. */
+  /** Runs a poundctl command and discards its output. Throws in the same cases as {@link #list}. */
   void run(List<String> command) throws IOException, InterruptedException {
     byte[] unused = run(command, InputStream::readAllBytes);
   }
 
-  /** Understands what the tool prints; called by a thread of its own. */
+  /** Parses the output of poundctl. Called on a separate reader thread. */
   private interface Reader<T> {
     T read(InputStream from) throws IOException;
   }
@@ -125,7 +131,8 @@ public final class Poundctl {
       throw new IOException(
           tool.program() + " did not finish within " + tool.timeout().toMillis() + " ms", e);
     } catch (ExecutionException e) {
-      // A tool that says why it failed says more than its missing output.
+      // Prefer the exit code and error message of poundctl over the parse error that its missing
+      // output caused.
       if (process.waitFor(LAST_STEP.toMillis(), TimeUnit.MILLISECONDS)
           && process.exitValue() != SIGPIPE) {
         check(process);

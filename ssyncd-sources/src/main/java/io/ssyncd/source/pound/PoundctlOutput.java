@@ -9,9 +9,9 @@ import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 
 /**
- * Reads what {@code poundctl -X} of 2.8a.15 prints: listeners, their services, and in these the
- * sessions, each with the position of its backend. Services without a listener are left out: their
- * sessions have no place in Pound's frames.
+ * Parses the output of {@code poundctl -X} (Pound 2.8a.15): listeners, their services, and each
+ * service's sessions with their backend index. Services outside of listeners are ignored, because
+ * Pound's session protocol cannot address their sessions.
  */
 final class PoundctlOutput {
   private final XMLStreamReader xml;
@@ -25,9 +25,9 @@ final class PoundctlOutput {
   }
 
   /**
-   * Reads to the end.
+   * Parses the entire stream and passes each session to {@code to}.
    *
-   * @throws IOException if that is no such list, or longer than {@code mostBytes}
+   * @throws IOException if the input is not a session list, or is longer than {@code mostBytes}
    */
   static void read(InputStream from, long mostBytes, Poundctl.Sessions to) throws IOException {
     try (PoundctlText text = new PoundctlText(from, mostBytes)) {
@@ -39,7 +39,7 @@ final class PoundctlOutput {
       if (cause instanceof IOException io) {
         throw io;
       }
-      // Its message may quote what it read: session keys.
+      // Omit the parser's message, because it may quote session keys.
       throw new IOException(
           "the poundctl output is not a valid session list (error on line "
               + e.getLocation().getLineNumber()
@@ -47,7 +47,7 @@ final class PoundctlOutput {
     }
   }
 
-  /** No document type, no entities, nothing from elsewhere. */
+  /** Returns a parser factory with DTDs and external entities disabled. */
   private static XMLInputFactory factory() {
     XMLInputFactory factory = XMLInputFactory.newDefaultFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
@@ -81,7 +81,7 @@ final class PoundctlOutput {
       case "service" -> service = number("index");
       case "session" -> session();
       default -> {
-        // The root, a queue, a backend: nothing that is asked for.
+        // Other elements, such as the root, queues and backends, are not needed.
       }
     }
   }

@@ -9,15 +9,15 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes XML of what {@code poundctl -X} prints, which looks like it: one element a line, but values
- * stand there as they are, with any byte in them, and a quote only has a backslash before it.
+ * Converts the output of {@code poundctl -X} to well-formed XML. The output has one element per
+ * line, but attribute values contain raw bytes, and only quotes are escaped, with a backslash.
  *
- * <p>Bytes of a key or a name that XML would take for something else become characters of its
- * private use area; {@link #bytes} takes them back. Backends are left out: nobody asks for them,
- * and the address of one that is a UNIX socket is no text.
+ * <p>Bytes of a key or name that are special in XML are mapped to Unicode's private use area;
+ * {@link #bytes} reverses the mapping. Backend elements are dropped, because they are not needed
+ * and a UNIX socket address is printed as binary data.
  */
 final class PoundctlText extends Reader {
-  /** More than the tool prints for a session or a service. */
+  /** An upper bound on the line length that poundctl prints for a session or a service. */
   private static final int MAX_LINE_BYTES = 8 * 1024;
 
   private static final char PRIVATE_USE = '\uE000';
@@ -33,7 +33,7 @@ final class PoundctlText extends Reader {
     this.mostBytes = mostBytes;
   }
 
-  /** The bytes of a value as the XML reader gives it. */
+  /** Restores the original bytes of an attribute value that the XML parser returned. */
   static byte[] bytes(String value) {
     byte[] bytes = new byte[value.length()];
     for (int i = 0; i < bytes.length; i++) {
@@ -59,7 +59,10 @@ final class PoundctlText extends Reader {
     return count;
   }
 
-  /** A line with its end, and with those that follow if a key has line feeds; null at the end. */
+  /**
+   * Returns the next line including its terminator, or null at the end of the stream. If a session
+   * key contains line feeds, the following lines are included.
+   */
   private @Nullable String next() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     for (int b = from.read(); b >= 0; b = from.read()) {
@@ -92,7 +95,10 @@ final class PoundctlText extends Reader {
     return text;
   }
 
-  /** The value between these two, the last of the second: a key may look like it. */
+  /**
+   * Escapes the text between {@code before} and the last occurrence of {@code after}. The last one
+   * is used because a session key may itself contain that text.
+   */
   private static String escaped(String text, String before, String after) {
     int begin = text.indexOf(before) + before.length();
     int end = text.lastIndexOf(after);

@@ -3,27 +3,30 @@ package io.ssyncd.source.pound;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which Pound process a source speaks for: the one that the table was written into. Another one
- * knows nothing of the cluster's sessions. Not thread-safe.
+ * Tracks the Pound process whose sessions may be ingested, which is the process that received the
+ * replicated sessions. A restarted Pound lacks those sessions. Not thread-safe.
  */
 final class ProcessBinding {
   private @Nullable PeerProcess bound;
   private @Nullable PeerProcess announced;
 
   /**
-   * A source starts.
+   * Selects the Pound process when ingest starts.
    *
-   * @param connected the process on the other side now
-   * @param written the one that a sink wrote last
+   * @param connected the currently connected process, or null
+   * @param written the process to which sessions were last written, or null
    */
   void begin(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
-    // One that was announced and not written all the same (its sink refused) is not announced
-    // twice.
+    // Accept a restarted Pound that was already reported but could not be written to, so that the
+    // restart is not reported twice.
     boolean announcedBefore = connected != null && connected.equals(announced);
     bound = written == null || announcedBefore ? connected : written;
   }
 
-  /** Whether that is the process; if not, it is announced now. */
+  /**
+   * Returns whether the process is the bound one. If not, records that the caller is now reporting
+   * it as a restarted Pound.
+   */
   boolean accepts(PeerProcess process) {
     if (process.equals(bound)) {
       return true;

@@ -4,26 +4,38 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a standby's routine write is followed by a dump that verifies it. Thread-safe;
- * times are those of {@link System#nanoTime}.
+ * Decides whether a standby sync write is verified by a dump of Pound's sessions. Thread-safe;
+ * times are {@link System#nanoTime} values.
  *
- * <p>A dump has two costs. A takeover must wait for its end. And Pound 2.8a.15 dumps its table
- * without the lock, so it can crash if its sweep of expired sessions runs at the same time.
+ * <p>A dump has two costs. A failover must wait for it to finish. Also, Pound 2.8a.15 dumps its
+ * sessions without locking, so it can crash if it removes expired sessions at the same time.
  */
 final class ReadBackSchedule {
-  /** Pound dumps this many sessions in well under the second that a takeover may be delayed. */
+  /**
+   * Pound dumps this many sessions in well under one second, which is the longest acceptable delay
+   * for a failover.
+   */
   private static final int MAX_ROUTINELY_DUMPED = 20_000;
 
-  /** A dump follows when a quarter of the sessions were sent, which took Pound far longer. */
+  /**
+   * A dump is due once a quarter of Pound's sessions have been written, because those writes took
+   * Pound far longer than the dump will.
+   */
   private static final int HELD_PER_SENT = 4;
 
   /** A dump of this many sessions is cheap enough to follow every write. */
   private static final int MAX_ALWAYS_DUMPED = 1_000;
 
-  /** A larger farm that grows fast is not dumped more often, or the writes would fall behind. */
+  /**
+   * The minimum time between dumps of a larger farm. More frequent dumps of a fast-growing farm
+   * would make the writes fall behind.
+   */
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
-  /** Pound sweeps every 60 to 120 s, depending on {@code Alive}; see thr_timer in its svc.c. */
+  /**
+   * Pound removes expired sessions every 60 to 120 s, depending on its {@code Alive} setting; see
+   * thr_timer in Pound's svc.c.
+   */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
 
   private static final Duration LATEST_NEXT_SWEEP = Duration.ofSeconds(125);
@@ -38,8 +50,8 @@ final class ReadBackSchedule {
   }
 
   /**
-   * Records the deletion of a session that had not expired, as after its backend's failure. Pound
-   * may have deleted more during a write, without reporting them.
+   * Records that Pound deleted an unexpired session, for example after a backend failure. Pound may
+   * have deleted more sessions during a write without reporting them.
    */
   synchronized void deletedEarly() {
     lostSessions = true;

@@ -7,32 +7,41 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells what a Pound has read: it reads its file once, when it starts, whatever becomes of the file
- * then. Knows what the file said since this daemon runs, and what is kept from before. Not
- * thread-safe.
+ * Determines which version of pound.cfg a running Pound has loaded. Pound reads the file only at
+ * startup, so the file may have changed since. This class uses the versions seen since the daemon
+ * started, and a cached copy from earlier runs. Not thread-safe.
  */
 final class ReadByPound {
-  /** So many texts of a file are remembered; each change of what matters makes one. */
+  /**
+   * The maximum number of remembered versions of pound.cfg. Each relevant change to the file
+   * creates a version.
+   */
   private static final int MAX_TEXTS = 8;
 
-  /** Allows for a start script that writes the file and then becomes a Pound without a monitor. */
+  /**
+   * Tolerance for a start script that writes pound.cfg and then executes Pound directly, without
+   * Pound's monitor process.
+   */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * A worker is forked after its monitor has read the file, so only the error of the start time is
-   * allowed for. A file that changes within this slack is mistaken for the one that Pound has read.
+   * Tolerance for the imprecise start time of a Pound worker, which is forked after its monitor
+   * process has read pound.cfg. A change to the file within this time is mistaken for the version
+   * that Pound loaded.
    */
   private static final long FORK_SLACK_MS = 12;
 
   private final Optional<KeptFarm> kept;
-  private final Deque<Text> texts = new ArrayDeque<>(); // the newest first
+  private final Deque<Text> texts = new ArrayDeque<>(); // The versions are ordered newest first.
 
-  /** Whether the file still says the newest of them. */
+  /** Whether pound.cfg on disk still matches the newest remembered version. */
   private boolean current;
 
   private @Nullable Found last;
 
-  /** What the file said from one time on, and was last seen to say at another. */
+  /**
+   * One version of pound.cfg, with the time it took effect and the time it was last seen on disk.
+   */
   private record Text(PoundFarm farm, Instant from, Instant seen) {
     boolean saidAt(long ms, long slackMs, boolean stillSo) {
       return from.toEpochMilli() <= ms + slackMs
@@ -46,7 +55,7 @@ final class ReadByPound {
     this.kept = kept;
   }
 
-  /** The file says this now. */
+  /** Records the current contents of pound.cfg. */
   void seen(PoundFarm now) {
     Text before = texts.peekFirst();
     Instant at = Instant.now();
@@ -63,18 +72,22 @@ final class ReadByPound {
     if (texts.size() == MAX_TEXTS) {
       texts.removeLast();
     }
-    // A link may lead to an older file now: that one was not here when it was last looked at.
+    // A symlink may now point to an older file. That version took effect no earlier than the
+    // previous check.
     boolean older = before != null && now.changed().isBefore(before.seen());
     texts.addFirst(new Text(now, older ? before.seen() : now.changed(), at));
     current = true;
   }
 
-  /** The file is gone, or cannot be understood: nobody knows what a Pound reads now. */
+  /**
+   * Records that pound.cfg is missing or invalid, so the configuration of a Pound that starts now
+   * is unknown.
+   */
   void unseen() {
     current = false;
   }
 
-  /** What that process has read; null if nobody knows. */
+  /** Returns the configuration that the given Pound process loaded, or null if it is unknown. */
   @Nullable PoundFarm by(Peer peer) {
     if (peer.process().pid() == ProcessHandle.current().pid()) {
       return within(peer);
@@ -99,7 +112,10 @@ final class ReadByPound {
     return found;
   }
 
-  /** The same from its own file, whose name is the one to show, if it says so still. */
+  /**
+   * Prefers the live configuration file over the cached copy when both are equal, so that messages
+   * show the real path.
+   */
   private PoundFarm asSeen(PoundFarm copy) {
     return texts.stream().map(Text::farm).filter(copy::saysTheSameAs).findFirst().orElse(copy);
   }
@@ -116,8 +132,9 @@ final class ReadByPound {
   }
 
   /**
-   * A Pound within this process, as in the demo: nobody can tell when it read its file but by the
-   * time that whoever wrote it has given it.
+   * Returns the configuration of a Pound simulator that runs inside this JVM, as in the demo, or
+   * null if it is unknown. Only the file's modification time shows whether the simulator loaded the
+   * current version.
    */
   private @Nullable PoundFarm within(Peer peer) {
     Text now = current ? texts.peekFirst() : null;

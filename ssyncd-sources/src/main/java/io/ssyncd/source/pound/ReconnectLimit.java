@@ -5,8 +5,9 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Spaces out the reconnections that other programs cause, because each one starts with a dump and
- * repeated dumps under load have crashed Pound. Not thread-safe.
+ * Rate-limits the reconnections that are needed after another program connects to Pound's session
+ * socket. Each reconnection starts with a session dump, and repeated dumps under load have crashed
+ * Pound. Not thread-safe.
  */
 final class ReconnectLimit {
   private static final Duration FIRST_PAUSE = Duration.ofSeconds(2);
@@ -16,7 +17,10 @@ final class ReconnectLimit {
   private final Backoff backoff = new Backoff(FIRST_PAUSE, MAX_PAUSE);
   private long lastNanos;
 
-  /** Zero before the first reconnection. */
+  /**
+   * The minimum time between the last reconnection and the next, or zero before the first
+   * reconnection.
+   */
   private long pauseNanos;
 
   /** Returns whether to reconnect now, and if so doubles the pause before the next time. */

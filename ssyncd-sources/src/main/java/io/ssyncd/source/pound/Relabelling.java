@@ -6,17 +6,20 @@ import io.ssyncd.table.TableView;
 import java.util.List;
 
 /**
- * Brings replicated sessions under the key by which their Pound's source tells of them: those from
- * before there were labels, of a table that was saved then, and of services that are called
- * otherwise now.
+ * Moves replicated sessions to the keys that the farm's current service labels produce. This
+ * affects sessions that were stored or saved before labels existed, and sessions of renamed
+ * services.
  */
 final class Relabelling {
-  /** Takes a session and its new form; false to be given no more. */
+  /** Moves one session to its new key. Returning false stops the migration. */
   @FunctionalInterface
   interface Mover {
     /**
-     * @param here as its Pound would tell it
-     * @param isKnown whether the cluster has the new form already, as new or newer
+     * Replaces session {@code from} with session {@code to}, and returns whether to continue.
+     *
+     * @param here the session with the indexes that the local Pound uses
+     * @param isKnown whether the replicated state already has an equally recent or newer session
+     *     under the new key
      */
     boolean move(HttpSession from, HttpSession here, HttpSession to, boolean isKnown);
   }

@@ -11,23 +11,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a source says, and whether it may: its state, refreshes thinned, deletions held, the intake
- * offered one change at a time. Not thread-safe: guarded by the source's lock.
+ * Publishes Pound's session changes to the ingest queue, one at a time. It tracks whether
+ * publishing is allowed, throttles last-access updates and delays deletions. Not thread-safe;
+ * guarded by the lock of {@link PoundSource}.
  */
 final class Reports {
   private static final Logger log = LoggerFactory.getLogger(Reports.class);
 
-  /** How far a source has come. */
+  /** The publisher's lifecycle state. */
   enum State {
-    /** Says nothing. */
+    /** Ingest is stopped, and nothing is published. */
     STOPPED,
-    /** Waits for a dump. */
+    /** The publisher is waiting for a dump of Pound's sessions. */
     WAITING,
-    /** Tells each change. */
+    /** Each session change is published. */
     REPORTING,
-    /** The intake had no room: says nothing until it has. */
+    /** The ingest queue was full. Nothing is published until it has space again. */
     OVERFLOWED,
-    /** Another Pound: says nothing until it is started again. */
+    /** Pound was restarted. Nothing is published until ingest is started again. */
     REPLACED
   }
 
@@ -56,8 +57,8 @@ final class Reports {
   }
 
   /**
-   * Starts anew, waiting; or stops for null. A new intake means that this node begins to lead: what
-   * its Pound has already is adopted, or not.
+   * Restarts publishing, or stops it if {@code to} is null. A new intake means that this member has
+   * just become leader, so the {@code http.adopt} policy applies to Pound's existing sessions.
    */
   void begin(@Nullable Intake to) {
     run++;
@@ -71,13 +72,16 @@ final class Reports {
     held.clear();
   }
 
-  /** Another Pound: nothing more is said. */
+  /** Suspends publishing because Pound was restarted. */
   void replaced() {
     state = State.REPLACED;
     held.clear();
   }
 
-  /** The intake has room again: what was said before may be lost. */
+  /**
+   * Called when the ingest queue has space again. Earlier changes may have been lost, so
+   * uncommitted deletions are scheduled again.
+   */
   void again() {
     if (state == State.OVERFLOWED) {
       state = State.WAITING;
@@ -86,9 +90,10 @@ final class Reports {
   }
 
   /**
-   * From here on changes are told so; a comparison may begin.
+   * Starts publishing changes with the given key format, so that a comparison with the replicated
+   * state may begin.
    *
-   * @return the number of this run; empty if it may not
+   * @return the ID of the current run, or null if publishing is not allowed in the current state
    */
   @Nullable Long reporting(Naming by) {
     if (state != State.WAITING && state != State.REPORTING) {
@@ -99,12 +104,12 @@ final class Reports {
     return run;
   }
 
-  /** How sessions are told. */
+  /** Returns the key format of published sessions: labels or positions. */
   Naming naming() {
     return naming;
   }
 
-  /** Whether that run still goes on and tells changes. */
+  /** Returns whether the run with the given ID is still current and is publishing changes. */
   boolean reporting(long sinceRun) {
     return run == sinceRun && state == State.REPORTING;
   }
@@ -122,9 +127,9 @@ final class Reports {
   }
 
   /**
-   * Compares a session with what the table has: the newer one wins, and of equally old ones the
-   * table's. Where nothing is adopted, Pound's wins once it changes; so does what an operator
-   * dropped from the cluster, which Pound cannot delete.
+   * Publishes a local session if it is newer than the replicated one. Two kinds of session are
+   * published only after their next change: those skipped because of {@code http.adopt = never},
+   * and those that an operator removed from the cluster but that Pound cannot delete.
    *
    * @param leftover see {@link io.ssyncd.table.TableView#isLeftover}
    */
@@ -153,7 +158,7 @@ final class Reports {
     }
   }
 
-  /** Everything was compared once. */
+  /** Called after all of Pound's sessions have been compared with the replicated state. */
   void compared() {
     if (passingOver && notAdopted > 0) {
       log.warn(
@@ -166,7 +171,10 @@ final class Reports {
     passingOver = false;
   }
 
-  /** How many sessions were not adopted when this node began to lead. */
+  /**
+   * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
+   * member became leader.
+   */
   long notAdopted() {
     return intake == null ? 0 : notAdopted;
   }
@@ -179,14 +187,15 @@ final class Reports {
   /**
    * Handles a session that Pound reported.
    *
-   * @return false if it is left to a comparison, which the end of the term may prevent
+   * @return false if the session is deferred to the next full comparison, which does not happen if
+   *     leadership is lost first
    */
   boolean told(Mirrored session, boolean dumping) {
     held.cancel(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
     }
-    // What a dump tells of a session we know nothing of may be older than the table's: the
+    // A dumped session that was never published may be older than the replicated one. The
     // comparison after the dump decides.
     if (dumping && session.reported() == null) {
       return false;
@@ -207,29 +216,34 @@ final class Reports {
     }
     long moved = now.lastAccessMs() - before.lastAccessMs();
     if (before.backend() != now.backend()) {
-      // Within one second nobody knows which is newer: what a dump tells is not news then.
+      // Timestamps have one-second resolution. A dumped session with a different backend counts as
+      // a change only if its timestamp is strictly newer.
       return !dumping || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
-    // What happens now is news, even if a clock that was ahead has made the time before later.
+    // Publish a live event even if its timestamp went backwards, because the previous timestamp may
+    // come from a clock that was ahead.
     return moved >= interval || !dumping && moved <= -interval;
   }
 
-  /** Pound told that a session is gone. */
+  /** Handles Pound's report that it deleted a session. */
   void deleted(HttpKey key, @Nullable Mirrored last) {
     if (gone(key, last)) {
       deletes.settle(key);
     }
   }
 
-  /** Pound was found not to hold these any more. */
+  /** Handles sessions that a dump showed to be no longer in Pound. */
   void absent(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream().filter(session -> gone(session.session().key(), session)).toList();
     early.forEach(session -> deletes.settle(session.session().key()));
   }
 
-  /** Whether the deletion is held for now. */
+  /**
+   * Publishes, delays or ignores the deletion of a session. Returns true if the deletion was
+   * delayed.
+   */
   private boolean gone(HttpKey key, @Nullable Mirrored last) {
     if (intake == null || state == State.REPLACED || link.mirror().holds(key)) {
       return false;
@@ -241,15 +255,17 @@ final class Reports {
     return true;
   }
 
-  /** Tells the held deletions whose time has come. */
+  /** Publishes the delayed deletions that are now due. */
   void tellDue() {
     held.due(config.clock().steadyMillis()).forEach(this::delete);
   }
 
   /**
-   * Proposes the removal of a session that nobody deletes; one whose deletion is held is not.
+   * Proposes the deletion of an expired session, unless a delayed deletion is already pending for
+   * it.
    *
-   * @param here as its Pound knows it; null if it has no place there
+   * @param here the session's key in the local Pound, or null if the local Pound has no matching
+   *     service
    */
   void expire(HttpKey replicated, @Nullable HttpKey here) {
     if (here == null || !held.holds(here)) {
@@ -259,12 +275,13 @@ final class Reports {
   }
 
   /**
-   * Brings a replicated session under another key; false if there is no more room. What was told of
-   * it meanwhile may still be on its way to the table, and counts; a deletion that is only held
-   * does not.
+   * Moves a replicated session to a new key. An update or deletion that was published but is not
+   * yet committed takes precedence; a deletion that is still delayed does not.
    *
-   * @param here as its Pound would tell it
-   * @param isKnown whether the table has it under the other key, as new or newer
+   * @param here the session with the indexes that the local Pound uses
+   * @param isKnown whether the replicated state already has an equally recent or newer session
+   *     under the new key
+   * @return false if the ingest queue is full
    */
   boolean move(HttpSession from, HttpSession here, HttpSession to, boolean isKnown) {
     Mirrored mirrored = link.mirror().mirrored(here.key());
@@ -283,7 +300,7 @@ final class Reports {
     HttpSession now = session.session();
     HttpSession named = naming.session(link.time().notInFuture(now)).orElse(null);
     if (named == null) {
-      nameless++; // a service or backend that its file does not have
+      nameless++; // The session's service or backend is not in pound.cfg.
     } else if (offer(new Mutation.Put(named))) {
       session.reported(now);
     }

@@ -8,9 +8,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions that were written to Pound since its last dump. Pound does not report those, so the
- * {@link Mirror} lacks them. A large farm is rarely dumped, so they may be all of its sessions.
- * Thread-safe. Programs outside ssyncd should not use this class.
+ * The sessions that were written to Pound since its last session dump. Pound sends no events for
+ * them, so the {@link Mirror} lacks them. A large farm is rarely dumped, so this set may contain
+ * all of its sessions. Thread-safe. Programs outside ssyncd should not use this class.
  */
 public final class SentSessions {
   private static final int MIN_ADDED_PER_PRUNING = 10_000;
@@ -20,7 +20,7 @@ public final class SentSessions {
   private final Predicate<HttpSession> expired;
   private final Executor background;
 
-  /** Owned by the writing thread. */
+  /** Accessed only by the thread that writes to Pound. */
   private long addedSincePruning;
 
   SentSessions(
@@ -28,7 +28,7 @@ public final class SentSessions {
       Mirror reported,
       Predicate<HttpSession> expired,
       Executor background) {
-    // Expired sessions take room until they are pruned.
+    // Allow extra capacity, because expired sessions stay until they are pruned.
     long bound = 2L * (config.maxSessions() + (long) MIN_ADDED_PER_PRUNING);
     this.sessions = new Mirror(config.farm(), (int) Math.min(Integer.MAX_VALUE, bound));
     this.reported = reported;
@@ -36,7 +36,7 @@ public final class SentSessions {
     this.background = background;
   }
 
-  /** Adds sessions that are about to be sent. For the writing thread. */
+  /** Adds sessions that are about to be sent. Must be called on the thread that writes to Pound. */
   public void add(List<HttpSession> sent) {
     for (HttpSession session : sent) {
       Mirrored unused = sessions.put(session, 0);
@@ -45,9 +45,10 @@ public final class SentSessions {
   }
 
   /**
-   * Forgets expired sessions, here and in the mirror, because Pound does not report most of those
-   * that it deletes during a write. The cost is proportional to the number of added sessions. For
-   * the writing thread of a standby: a leader replicates such deletions after a dump.
+   * Removes expired sessions from this set and from the mirror, because Pound does not report most
+   * deletions that happen during a write. The cost is proportional to the number of added sessions.
+   * Call this method only on a standby's writing thread; a leader replicates such deletions after a
+   * dump.
    */
   public void pruneIfDue() {
     if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {
@@ -60,17 +61,20 @@ public final class SentSessions {
     }
   }
 
-  /** Returns whether further sessions cannot be recorded until a dump has confirmed these. */
+  /**
+   * Returns whether the size limit is reached. No further sessions can then be recorded until a
+   * dump has confirmed the existing ones.
+   */
   boolean isFull() {
     return size() >= sessions.bound();
   }
 
-  /** Returns the sent session of that key, or null. */
+  /** Returns the sent session with the given key, or null. */
   public @Nullable HttpSession get(HttpKey key) {
     return sessions.get(key);
   }
 
-  /** Removes and returns the sent session of that key, or returns null. */
+  /** Removes and returns the sent session with the given key, or returns null. */
   public @Nullable HttpSession remove(HttpKey key) {
     Mirrored removed = sessions.remove(key);
     return removed == null ? null : removed.session();
@@ -81,12 +85,11 @@ public final class SentSessions {
     sessions.removeIf(test);
   }
 
-  /** Returns the keys as of now. */
+  /** Returns a snapshot of the keys. */
   public Iterable<HttpKey> keys() {
     return sessions.keys();
   }
 
-  /** Returns the number of sessions. */
   public int size() {
     return sessions.size();
   }

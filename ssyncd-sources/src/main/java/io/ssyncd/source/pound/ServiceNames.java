@@ -8,16 +8,16 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * What a service of a listener is known by.
+ * The properties that identify a Pound service across hosts.
  *
- * @param listener position of its listener
- * @param port its listener's
- * @param address its listener's
- * @param service its position there
- * @param name as written; empty without one
- * @param disabled whether it is marked so
- * @param requests which requests it takes: the lines that say so
- * @param backends what each of its backends is known by
+ * @param listener the index of the service's listener
+ * @param port the listener's port
+ * @param address the listener's address
+ * @param service the index of the service within its listener
+ * @param name the name in pound.cfg, or empty if it has none
+ * @param disabled whether pound.cfg marks the service as disabled
+ * @param requests the configuration lines that select the service's requests
+ * @param backends the identity of each backend
  */
 record ServiceNames(
     int listener,
@@ -33,9 +33,10 @@ record ServiceNames(
   }
 
   /**
-   * A text that stands for a service.
+   * A string that can be hashed into a service's label.
    *
-   * @param yields whether it stands for another service if that has the same, and no name
+   * @param yields whether an unnamed service with the same string takes precedence over this
+   *     service
    */
   record Text(String text, boolean yields) {
     static Text nonYielding(String text) {
@@ -43,16 +44,21 @@ record ServiceNames(
     }
   }
 
-  /** All of them together: what only services that nobody can tell apart have in common. */
+  /**
+   * Returns the address, name and request rules combined. Only indistinguishable services have the
+   * same value.
+   */
   String all() {
     return address + "|" + name + "|" + requests;
   }
 
   /**
-   * The texts that stand for this service, the best first: another service of the port may have the
-   * same. Their hashes are in the records of every cluster, so none may ever be written otherwise.
+   * Returns the strings that can identify this service, in order of preference. Another service on
+   * the same port may have some of the same strings. Their hashes are stored in replicated records,
+   * so the format must never change.
    *
-   * @param number of this service among those of its port whose {@link #all} is the same, from 1 on
+   * @param number the 1-based position of this service among those on its port with the same {@link
+   *     #all} value
    */
   List<Text> texts(int number) {
     List<Text> texts = new ArrayList<>();
@@ -66,9 +72,10 @@ record ServiceNames(
   }
 
   /**
-   * What a backend is known by: address and port; a redirect by its line.
+   * Returns the string that identifies a backend: its address and port, or the configuration line
+   * for a redirect.
    *
-   * @param line of a redirect
+   * @param line the configuration line, used only for a redirect
    */
   static String of(Backend backend, String line) {
     if (backend.kind() == BackendKind.REDIRECT) {

@@ -3,29 +3,35 @@ package io.ssyncd.source.pound;
 import java.util.Locale;
 import java.util.Optional;
 
-/** By what a service knows its clients: {@code Type} of a Session block in pound.cfg. */
+/** How a Pound service identifies its clients: the {@code Type} of a Session block in pound.cfg. */
 public enum SessionType {
   /** The service keeps no sessions. */
   NONE,
-  /** The client's address. */
+  /** Clients are identified by their IP address. */
   IP,
-  /** A cookie. */
+  /** Clients are identified by a cookie. */
   COOKIE,
-  /** A parameter of the query. */
+  /** Clients are identified by a URL query parameter. */
   URL,
-  /** What follows a semicolon in the path. */
+  /** Clients are identified by the text after a semicolon in the URL path. */
   PARM,
-  /** The Authorization header: its key is user and password. */
+  /**
+   * Clients are identified by the Authorization header, so the session key contains the user name
+   * and password.
+   */
   BASIC,
-  /** Another header. */
+  /** Clients are identified by a configurable request header. */
   HEADER;
 
-  /** Whether the Session block says which one, by an ID. */
+  /**
+   * Returns whether the Session block needs an {@code ID} that names the cookie, parameter or
+   * header.
+   */
   boolean hasId() {
     return this == COOKIE || this == URL || this == HEADER;
   }
 
-  /** The type that pound.cfg names; empty for a word that Pound does not know. */
+  /** Parses a session type from pound.cfg. Returns empty if Pound does not know the type. */
   static Optional<SessionType> named(String word) {
     for (SessionType type : values()) {
       if (type != NONE && type.name().equals(word.toUpperCase(Locale.ROOT))) {

@@ -12,17 +12,17 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * SHA-256 over what a pound.cfg says that matters to sessions, however it is written and in
- * whatever order: ports of listeners, which requests a service takes, how its sessions are told
- * apart, and its backends. Those of a service without sessions do not matter.
+ * Computes a SHA-256 digest of the session-related settings in a pound.cfg, independent of
+ * formatting and order. It covers listener ports, and each service's request rules, session type
+ * and backends. Backends of services without sessions are excluded.
  */
 final class SessionsDigest {
   private final List<String> services = new ArrayList<>();
 
-  /** Those whose listener is still being read. */
+  /** The services of the listener that is currently being parsed. */
   private final List<String> open = new ArrayList<>();
 
-  /** The end of a listener, after its services. */
+  /** Adds a listener. Must be called after its services have been added. */
   void listener(int port) {
     services.add("listener " + port);
     open.forEach(service -> services.add("port " + port + "\n" + service));
@@ -30,10 +30,10 @@ final class SessionsDigest {
   }
 
   /**
-   * A service.
+   * Adds a service.
    *
-   * @param id of its sessions; empty if their type has none
-   * @param requests the lines that say which requests it takes
+   * @param id the {@code ID} from its Session block, or empty if the session type has none
+   * @param requests the configuration lines that select the service's requests
    */
   void service(Service service, String id, SortedSet<String> requests) {
     List<String> lines = new ArrayList<>();
@@ -52,13 +52,13 @@ final class SessionsDigest {
     return "backend " + ServiceNames.of(backend, "") + (backend.disabled() ? " disabled" : "");
   }
 
-  /** The service before was outside of listeners. */
+  /** Records that the service that was just added belongs to no listener. */
   void global() {
     services.addAll(open);
     open.clear();
   }
 
-  /** In hexadecimal. */
+  /** Returns the digest in hexadecimal. */
   String text() {
     services.sort(null);
     try {

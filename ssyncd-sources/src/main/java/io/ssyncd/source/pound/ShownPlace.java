@@ -6,14 +6,16 @@ import io.ssyncd.session.HttpSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a session is, as it is shown: by the positions and names of this host's Pound, or, if it
- * has no place there, by the numbers that the cluster keeps it by. The names are contracts with
- * scripts.
+ * Builds the output fields that describe a session's location: its listener, service and backend.
+ * The fields use the indexes and names of this host's Pound, or the replicated numbers if the local
+ * Pound has no match. Scripts depend on the field names.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ShownPlace {
   private ShownPlace() {}
 
-  /** The service of a session that has no place here. */
+  /** Returns the service fields for a session whose service does not exist in this host's Pound. */
   public static Fields elsewhere(HttpKey key) {
     return service(
         key.listener(),
@@ -23,7 +25,7 @@ public final class ShownPlace {
         false);
   }
 
-  /** The backend of a session that has no place here. */
+  /** Returns the backend fields for a session whose backend does not exist in this host's Pound. */
   public static Fields elsewhere(HttpSession session) {
     return backend(session, 0, false);
   }
@@ -38,7 +40,10 @@ public final class ShownPlace {
     return backend(session, port, /* here= */ true);
   }
 
-  /** A service; no port if that is not known, and no name if it has none. */
+  /**
+   * Returns the output fields for a service. The port is null if it is unknown, and the name is
+   * null if it is empty.
+   */
   public static Fields service(
       long listener, long service, @Nullable Long port, String name, boolean here) {
     return Fields.of(
@@ -55,9 +60,9 @@ public final class ShownPlace {
   }
 
   /**
-   * A backend.
+   * Returns the output fields for a session's backend.
    *
-   * @param port 0 if it has none: a UNIX socket, a redirect
+   * @param port 0 if the backend has no port, as with a UNIX socket or a redirect
    */
   public static Fields backend(HttpSession session, long port, boolean here) {
     return Fields.of(

@@ -8,17 +8,17 @@ import jnr.ffi.Runtime;
 import jnr.ffi.byref.IntByReference;
 
 /**
- * What the kernel tells about a socket: whether there is something to read, how much, and how much
- * of what was sent the other side has not taken yet. Numbers are those of Linux on every
- * architecture but MIPS, PowerPC and SPARC ({@code asm-generic/ioctls.h}).
+ * Queries the kernel for a socket's readability and the sizes of its receive and send queues. The
+ * ioctl numbers are valid for Linux on every architecture except MIPS, PowerPC and SPARC ({@code
+ * asm-generic/ioctls.h}).
  *
- * <p>Not thread-safe: one for each thread that asks.
+ * <p>Not thread-safe; each thread needs its own instance.
  */
 final class SocketQueue {
-  /** Something can be read. */
+  /** The poll(2) flag POLLIN: data is available to read. */
   static final int READABLE = 0x001;
 
-  /** The other side is gone for good. */
+  /** The poll(2) flag POLLHUP: the peer has closed the connection. */
   static final int HUNG_UP = 0x010;
 
   private static final int POLLERR = 0x008;
@@ -28,14 +28,14 @@ final class SocketQueue {
   private static final int POLLFD_BYTES = 8;
 
   /**
-   * The functions of libc that jnr-unixsocket does not offer. Public, for jnr-ffi makes a class of
-   * it.
+   * The libc functions that jnr-unixsocket does not provide. The interface is public because
+   * jnr-ffi generates its implementation.
    */
   public interface LibC {
-    /** {@code man 2 ioctl}. */
+    /** See {@code man 2 ioctl}. */
     int ioctl(int fd, long request, IntByReference value);
 
-    /** {@code man 2 poll}. */
+    /** See {@code man 2 poll}. */
     int poll(Pointer descriptors, long count, int timeoutMs);
   }
 
@@ -50,9 +50,9 @@ final class SocketQueue {
   }
 
   /**
-   * Waits until something can be read, the other side is gone, or the time is over.
+   * Waits until data is readable, the peer hangs up or the timeout expires.
    *
-   * @return a set of {@link #READABLE} and {@link #HUNG_UP}; 0 when the time is over
+   * @return a bit mask of {@link #READABLE} and {@link #HUNG_UP}, or 0 on timeout
    */
   int await(int timeoutMs) {
     pollfd.putInt(0, fd);
@@ -60,7 +60,7 @@ final class SocketQueue {
     pollfd.putShort(6, (short) 0);
     int ready = LIBC.poll(pollfd, 1, timeoutMs);
     if (ready <= 0) {
-      return 0; // also on EINTR: the caller asks again
+      return 0; // EINTR is treated as a timeout, because the caller polls again.
     }
     int events = pollfd.getShort(6);
     int hungUp = (events & (HUNG_UP | POLLERR | POLLNVAL)) != 0 ? HUNG_UP : 0;
@@ -68,16 +68,19 @@ final class SocketQueue {
   }
 
   /**
-   * How much of what was sent has not been taken by the other side. Counts the kernel's overhead,
-   * so that only zero means something.
+   * Returns the amount of sent data that the peer has not read yet. The value includes kernel
+   * overhead, so only a comparison with zero is meaningful.
    *
-   * @return empty where the kernel does not tell
+   * @return empty if the kernel does not support the query
    */
   OptionalInt unsent() {
     return ask(TIOCOUTQ);
   }
 
-  /** How many bytes wait to be read; empty where the kernel does not tell. */
+  /**
+   * Returns the number of bytes waiting to be read, or empty if the kernel does not support the
+   * query.
+   */
   OptionalInt unread() {
     return ask(FIONREAD);
   }

@@ -1,18 +1,18 @@
 package io.ssyncd.source.pound;
 
 /**
- * What a source has done since the start of this process.
+ * Counters for the ingest of one farm's Pound sessions since this process started.
  *
- * @param told changes that the intake took
- * @param thinned refreshes that were not told
- * @param overflows how often the intake had no room
- * @param expired removals proposed because nobody deleted
- * @param held deletions that wait, or are not known to be made, now
- * @param heldBound how many may
- * @param heldOverflows deletions that found no room
- * @param heldReturned dropped because their session came back
- * @param heldMassDropped dropped because their service lost all sessions, or the clock stepped
- *     forward
+ * @param told the changes that the ingest queue accepted
+ * @param thinned the last-access updates that throttling suppressed
+ * @param overflows how often the ingest queue was full
+ * @param expired the deletions proposed for expired sessions that no Pound deleted
+ * @param held the current number of delayed or uncommitted deletions
+ * @param heldBound the maximum number of delayed deletions
+ * @param heldOverflows the deletions that exceeded that maximum
+ * @param heldReturned the delayed deletions cancelled because their session reappeared
+ * @param heldMassDropped the delayed deletions cancelled because their service lost all sessions or
+ *     the clock stepped forward
  */
 public record SourceCounters(
     long told,

@@ -6,10 +6,10 @@ import io.ssyncd.source.polled.RecentlyCreated;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports what clients do in a Pound whose source is not ingesting. Every live event comes from a
- * client, because Pound does not announce the sessions that it is sent. A session in a dump comes
- * from a client if it differs both from what Pound last reported and from what it was sent: Pound
- * dropped its event during a write. Guarded by the source's lock.
+ * Publishes the session changes that clients cause in a standby's Pound. Every live event comes
+ * from a client, because Pound sends no events for sessions that ssyncd writes. A dumped session
+ * comes from a client if it differs both from Pound's last report and from what ssyncd wrote; Pound
+ * then dropped its event during a write. Guarded by the lock of {@link PoundSource}.
  */
 final class StandbyReports {
   private final PoundLink link;
@@ -22,7 +22,8 @@ final class StandbyReports {
       PoundLink link, StandbyIntake intake, long sinceMs, Naming naming, RecentlyCreated created) {
     this.link = link;
     this.intake = intake;
-    // Both are in cluster time, but sessions carry whole seconds.
+    // Round down, because session timestamps have one-second resolution. Both values are in cluster
+    // time.
     this.sinceMs = sinceMs / 1000 * 1000;
     this.naming = naming;
     this.created = created;
@@ -49,14 +50,18 @@ final class StandbyReports {
     if (mirrored.previous() == null && sent == null) {
       created.created(named.key(), session.lastAccessMs());
     }
-    // Each use of an unsettled session is reported, or this Pound's copy would stay the newest.
+    // Skip throttling for a session that was recently created on this standby. Otherwise the local
+    // copy would stay newer than the replicated one.
     if (created.isUnsettled(named.key(), session.lastAccessMs()) || isDue(mirrored)) {
       intake.offer(named);
       mirrored.reported(session);
     }
   }
 
-  /** An early deletion means that the backend died, or that an operator removed the session. */
+  /**
+   * Handles a deletion in Pound. If the session had not expired, its backend failed or an operator
+   * removed it.
+   */
   void deleted(HttpSession last) {
     if (!link.farm().expired(last, link.config().clock())) {
       long nowMs = link.config().clock().clusterMillis();
@@ -66,7 +71,10 @@ final class StandbyReports {
     }
   }
 
-  /** A timestamp in the future was taken before the clock stepped back. */
+  /**
+   * Returns whether the session was used since standby mode started. A future timestamp does not
+   * count, because it was taken before the clock stepped back.
+   */
   private boolean isOfThisRun(HttpSession session) {
     return session.lastAccessMs() >= sinceMs && link.time().notInFuture(session).equals(session);
   }

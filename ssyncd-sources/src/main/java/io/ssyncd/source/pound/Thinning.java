@@ -3,23 +3,31 @@ package io.ssyncd.source.pound;
 import java.time.Duration;
 
 /**
- * How far a session's last access has to move before the cluster is told. Persistence needs it only
- * to within a fraction of the service's TTL, and 100,000 busy sessions would else be 100,000
- * changes a second.
+ * Throttles the replication of a session's last-access time. Stickiness needs that time only to
+ * within a fraction of the service's TTL. Without throttling, 100,000 busy sessions would cause
+ * 100,000 changes per second.
  *
- * <p>Never more than half of the TTL, or a second, whatever is asked for: a new leader takes a
- * session for as old as the cluster was told, and would let one expire that was used all the time.
+ * <p>If the TTL is known, the interval is capped at half of the TTL or one second, whichever is
+ * longer. Otherwise a new leader, which knows only the replicated time, could let a busy session
+ * expire.
  *
- * @param least a refresh is told when it moved by so much, at least
- * @param fraction of the TTL that may pass untold: 20 is a twentieth; 2 or more
- * @param unknownTtl how far it has to move where the service's TTL is not known
+ * @param least the minimum interval between replicated updates of a session
+ * @param fraction the divisor of the TTL that gives the interval, such as 20 for one twentieth; at
+ *     least 2
+ * @param unknownTtl the interval for a service whose TTL is unknown
  */
 public record Thinning(Duration least, int fraction, Duration unknownTtl) {
-  /** Every second at most, a twentieth of the TTL, 5 s where that is not known. */
+  /**
+   * The default interval is one twentieth of the TTL but at least 1 s, or 5 s if the TTL is
+   * unknown.
+   */
   public static final Thinning DEFAULT =
       new Thinning(Duration.ofSeconds(1), 20, Duration.ofSeconds(5));
 
-  /** Pound tells whole seconds, and of a session once in one. */
+  /**
+   * Pound's timestamps have one-second resolution, and Pound reports a session at most once per
+   * second.
+   */
   private static final long POUND_TICK_MS = 1_000;
 
   public Thinning {
@@ -34,10 +42,9 @@ public record Thinning(Duration least, int fraction, Duration unknownTtl) {
   }
 
   /**
-   * The interval for a service.
+   * Returns the minimum time in milliseconds between replicated updates of a session.
    *
-   * @param ttlMs its TTL in milliseconds; 0 or less where it is not known
-   * @return milliseconds
+   * @param ttlMs the service's TTL in milliseconds, or 0 or less if it is unknown
    */
   public long intervalMs(long ttlMs) {
     if (ttlMs <= 0) {

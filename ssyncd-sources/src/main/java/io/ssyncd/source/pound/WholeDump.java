@@ -7,18 +7,19 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the end of a dump. Pound 2.8a.15 takes its input and answers it in one thread: once it took
- * SYNC_REQUEST (nothing of ours is unsent), a frame that it ignores is sent; once it took that,
- * too, the whole dump lies in our buffer, and is whole here when that much was read.
+ * Detects the end of a Pound session dump, which the protocol does not signal. Pound 2.8a.15 reads
+ * requests and responds in one thread. Once Pound has read SYNC_REQUEST, ssyncd sends a marker
+ * frame that Pound ignores. Once Pound has read the marker too, the entire dump is in the receive
+ * buffer, and it is complete when those bytes have been read.
  *
- * <p>The two must not be taken by one and the same {@code recv}, which goes on to the next piece as
- * long as there is one. So the mark is only sent when the dump is seen to have begun (its canary
- * came), or some milliseconds after the request was taken.
+ * <p>Pound must not read both frames with the same {@code recv} call. The marker is therefore sent
+ * only after the canary (a test session written just before the request) has come back, or a few
+ * milliseconds after Pound read the request.
  *
- * <p>Belongs to the thread that reads, but for {@link #result()}.
+ * <p>Only the reader thread may use this class, except for {@link #result()}.
  */
 final class WholeDump {
-  /** What the dump needs to know of the connection. */
+  /** The socket operations that are needed to detect the end of a dump. */
   interface Wire {
     /** See {@link SocketQueue#unsent()}. */
     OptionalInt unsent();
@@ -26,14 +27,23 @@ final class WholeDump {
     /** See {@link SocketQueue#unread()}. */
     OptionalInt unread();
 
-    /** Whether the other side is gone: then its kernel threw away what it had not taken. */
+    /**
+     * Returns whether Pound has closed the connection. The kernel then discards the data that Pound
+     * had not read.
+     */
     boolean gone();
 
-    /** Sends a frame that Pound ignores; false if somebody else is sending just now. */
+    /**
+     * Sends a frame that Pound ignores. Returns false without sending if another thread is
+     * currently sending.
+     */
     boolean mark() throws IOException;
   }
 
-  /** Whether Pound has yet to take what it was asked: what it says meanwhile is no answer. */
+  /**
+   * Returns whether Pound has not read the dump request yet. Frames that arrive until then are not
+   * part of the dump.
+   */
   boolean untaken() {
     return step == Step.ASKED && takenNanos == null;
   }
@@ -46,7 +56,10 @@ final class WholeDump {
     DONE
   }
 
-  /** Ten thousand times what the kernel needs from one piece to the next. */
+  /**
+   * The delay between Pound's reading of the dump request and the sending of the marker frame. It
+   * is about 10,000 times what one {@code recv} call needs to move on to the next buffer.
+   */
   static final long APART_NANOS = 5_000_000;
 
   private final long generation;
@@ -61,11 +74,12 @@ final class WholeDump {
   private @Nullable Long takenNanos;
 
   /**
-   * A dump that is about to be asked for.
+   * Creates a detector for a dump that is about to be requested.
    *
-   * @param generation its number
-   * @param canary the session that is written just before it; null if none is
-   * @param quietNanos the silence that ends it where the kernel does not tell what is unsent
+   * @param generation the dump's sequence number
+   * @param canary the test session that is written just before the request, or null
+   * @param quietNanos the idle time that ends the dump if the kernel does not report the send queue
+   *     size
    */
   WholeDump(long generation, @Nullable HttpKey canary, long quietNanos, long nowNanos) {
     this.generation = generation;
@@ -78,17 +92,22 @@ final class WholeDump {
     return generation;
   }
 
-  /** Done with the dump, or with why it never came to its end. */
+  /**
+   * Returns a future that completes when the dump ends, or fails with the reason why the dump was
+   * aborted.
+   */
   CompletableFuture<Dump> result() {
     return result;
   }
 
-  /** A session came, which is not a canary. */
+  /** Counts a received session other than one of ssyncd's own test sessions. */
   void frame() {
     frames++;
   }
 
-  /** A canary came: ours or an older one. */
+  /**
+   * Handles a received canary (test session), which may belong to this dump or to an earlier one.
+   */
   void canary(HttpKey key) {
     if (key.equals(canary)) {
       canarySeen = true;
@@ -98,10 +117,10 @@ final class WholeDump {
   }
 
   /**
-   * Bytes were read, and the frames in them handed over; or a while passed without any.
+   * Advances the detection after the frames of a read have been processed, or after a poll timeout.
    *
-   * @param bytes how many; 0 for none
-   * @return the dump if this was its end
+   * @param bytes the number of bytes read, or 0
+   * @return the dump if it is now complete, otherwise null
    */
   @Nullable Dump advance(int bytes, long nowNanos, Wire wire) throws IOException {
     if (bytes > 0) {
@@ -138,8 +157,8 @@ final class WholeDump {
 
   private void marked(Wire wire) {
     OptionalInt unsent = wire.unsent();
-    // A process that dies takes nothing, yet nothing is unsent: its kernel dropped it, after it had
-    // hung up. So the order of these two questions matters.
+    // The send queue also becomes empty when Pound dies, because the kernel discards it after the
+    // hangup. So check the queue first and the hangup second.
     if (unsent.isEmpty() || unsent.getAsInt() != 0 || wire.gone()) {
       return;
     }

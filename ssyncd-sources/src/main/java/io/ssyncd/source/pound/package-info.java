@@ -1,5 +1,6 @@
 /**
- * Pound: its session protocol, the link to a farm, and the source that ingests from it.
+ * Implements Pound's session protocol, the connection to a farm's Pound, and the source that
+ * ingests its sessions. Start with {@link PoundLink}.
  *
  * <p>In standby mode, a session counts as changed by a client if it arrives as a live event, or if
  * a dump differs both from Pound's last report and from the written session.
@@ -8,7 +9,8 @@
  * parent directory, and an edit within about 20 ms of Pound's start (0.1 s for a Pound without a
  * monitor process).
  *
- * <p>A replicated session identifies its listener, service and backend by labels:
+ * <p>A replicated session identifies its listener, service and backend by labels, which are IDs
+ * that do not depend on the order in {@code pound.cfg}:
  *
  * <ul>
  *   <li>A listener's label is 0x80000000 plus the port.

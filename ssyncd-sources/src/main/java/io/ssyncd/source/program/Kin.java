@@ -3,16 +3,19 @@ package io.ssyncd.source.program;
 import io.ssyncd.log.process.ProcessTracker;
 
 /**
- * All processes of one run of a program: itself and whatever it started, also what has left its
- * parent. They are told by a mark in their environment, which children inherit. One that empties
- * its environment is found while its parent lives, and not after that.
+ * The process tree of one run of a program, including orphaned descendants. The processes are
+ * identified by a marker environment variable, which children inherit. A process that clears its
+ * environment is found only while its parent is alive.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Kin {
   private final ProcessTracker tracker = new ProcessTracker();
 
   /**
-   * Marks the program that the builder will start. Also removes the variables of sd_notify(3),
-   * because systemd accepts notifications from the daemon only and logs a warning for all others.
+   * Adds the marker variable to the builder's environment. Also removes the variables of
+   * sd_notify(3), because systemd accepts notifications from the daemon only and logs a warning for
+   * all others.
    */
   public ProcessBuilder mark(ProcessBuilder builder) {
     tracker.mark(builder.environment());
@@ -20,19 +23,21 @@ public final class Kin {
   }
 
   /**
-   * Kills them all, and closes the pipes to the first: nothing more is read from it.
+   * Kills the entire process tree and closes the pipes to the root process, so its output can no
+   * longer be read.
    *
-   * @param first the one that was started; may have ended
-   * @return whether none is left
+   * @param first the root process, which may already have exited
+   * @return whether all processes are gone
    */
   public boolean kill(Process first) {
     return tracker.kill(first);
   }
 
   /**
-   * Kills what one that has ended left behind. What it said can still be read.
+   * Kills the remaining descendants after the root process has exited. The root's output can still
+   * be read.
    *
-   * @return whether none is left
+   * @return whether all processes are gone
    */
   public boolean killRest() {
     return tracker.killOrphans();

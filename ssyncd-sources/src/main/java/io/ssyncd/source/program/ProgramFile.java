@@ -8,14 +8,17 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Whether a program may be run: the daemon is mostly root, so not one that everybody on this host
- * can change or replace; one that some others can is run, see {@link Strangers}. To be asked before
- * each run, for modes change.
+ * Checks whether an external program is safe to run. The daemon usually runs as root, so it refuses
+ * a program that every local user can modify or replace. A program that only some other users can
+ * modify is allowed; see {@link Strangers}. Check before each run, because permissions can change.
  */
 public final class ProgramFile {
   private ProgramFile() {}
 
-  /** Why the program cannot, or must not, be run; empty if it can. Looks at the file. */
+  /**
+   * Checks the program file and returns the reason why it cannot or must not be run, or empty if it
+   * may be run.
+   */
   public static Optional<String> objection(String program) {
     try {
       return objection(Path.of(program));
@@ -24,7 +27,10 @@ public final class ProgramFile {
     }
   }
 
-  /** Why the program cannot, or must not, be run; empty if it can. Looks at the file. */
+  /**
+   * Checks the program file and returns the reason why it cannot or must not be run, or empty if it
+   * may be run.
+   */
   public static Optional<String> objection(Path program) {
     if (!program.isAbsolute()) {
       return Optional.of(program + " is not an absolute path");
@@ -51,7 +57,10 @@ public final class ProgramFile {
     }
   }
 
-  /** Whoever can write to any directory on the way can put another tree there. */
+  /**
+   * Builds the error message for a world-writable program or parent directory. Write access to any
+   * parent directory allows replacing the program.
+   */
   private static String text(Path program, Path real, Path open) {
     return open.equals(real)
         ? real + " is writable by every user on this host; run chmod o-w " + real

@@ -5,9 +5,12 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** The beginning of what a program prints, for the log; the rest is taken from it and counted. */
+/**
+ * Captures the beginning of a program's output for the log. Further output is read, counted and
+ * discarded.
+ */
 final class ProgramOutput {
-  /** So much is kept. */
+  /** The maximum amount of output that is kept. */
   static final int MOST_BYTES = 4096;
 
   private final byte[] kept = new byte[MOST_BYTES];
@@ -15,7 +18,7 @@ final class ProgramOutput {
   private int length;
   private long beyond;
 
-  /** Takes what is there, and says whether there was anything; never waits. */
+  /** Reads all available bytes without blocking, and returns whether there were any. */
   boolean take(InputStream from) throws IOException {
     boolean any = false;
     for (int ready = from.available(); ready > 0; ready = from.available()) {
@@ -32,7 +35,10 @@ final class ProgramOutput {
     return any;
   }
 
-  /** Its lines, fit for a log, and one more that says how much is missing. */
+  /**
+   * Returns the non-blank output lines with control characters replaced. If the output was
+   * truncated, a last line gives the number of omitted bytes.
+   */
   List<String> lines() {
     String text = new String(kept, 0, length, StandardCharsets.UTF_8);
     List<String> lines =

@@ -11,9 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One run of a program that the configuration names, such as a hook: from its start to its end, or
- * to the end of its time. It has the daemon's environment, but for the daemon's own variables, the
- * root directory as its own, and no input.
+ * Runs a configured program, such as a hook, once and with a timeout. The program inherits the
+ * daemon's environment except for the daemon's own variables. Its working directory is {@code /},
+ * and its standard input is empty.
  */
 public final class ProgramRun {
   private static final Logger log = LoggerFactory.getLogger(ProgramRun.class);
@@ -27,32 +27,32 @@ public final class ProgramRun {
   private final Duration timeout;
   private final ProgramOutput output = new ProgramOutput();
 
-  /** How a run ended. */
+  /** The outcome of running a program. */
   public enum Result {
-    /** With exit code 0. */
+    /** The program exited with code 0. */
     OK,
-    /** With another one, or by a signal. */
+    /** The program exited with a non-zero code, or was killed by a signal. */
     FAILED,
-    /** It took too long and was killed. */
+    /** The program exceeded its timeout and was killed. */
     TIMEOUT,
-    /** It could not be started. */
+    /** The program could not be started. */
     NOT_STARTED
   }
 
   /**
-   * The end of a run.
+   * The result of a finished program run.
    *
-   * @param text why it was none that one wants; empty for {@link Result#OK}
-   * @param output the beginning of what it printed
+   * @param text the reason for the failure, or empty for {@link Result#OK}
+   * @param output the first lines of the program's output
    */
   public record End(Result result, String text, List<String> output) {}
 
   /**
-   * A run that is to be.
+   * Prepares a run without starting it.
    *
-   * @param command program and arguments; never a line for a shell
-   * @param variables for its environment, where their names begin with {@code SSYNCD_}
-   * @param timeout one that takes longer is killed, with its children
+   * @param command the program and its arguments; no shell is used
+   * @param variables environment variables to set; each name gets the prefix {@code SSYNCD_}
+   * @param timeout the time after which the program and its children are killed
    */
   public ProgramRun(List<String> command, Map<String, String> variables, Duration timeout) {
     this.command = command;
@@ -61,9 +61,9 @@ public final class ProgramRun {
   }
 
   /**
-   * Runs it and waits for its end.
+   * Runs the program and waits for it to exit.
    *
-   * @throws InterruptedException if this thread is interrupted; it is killed then
+   * @throws InterruptedException if this thread is interrupted; the program is then killed
    */
   public End run() throws InterruptedException {
     String objection = ProgramFile.objection(command.get(0)).orElse(null);
@@ -106,7 +106,8 @@ public final class ProgramRun {
     long until = System.nanoTime() + timeout.toNanos();
     boolean prints = false;
     while (!child.awaitExit(Duration.ofMillis(prints ? 1 : POLL_MS))) {
-      // A pipe holds 64 KiB: one that prints much would spend its time waiting for us.
+      // Poll faster while there is output. A pipe holds only 64 KiB, so a verbose program would
+      // otherwise block.
       prints = output.take(from);
       if (System.nanoTime() - until >= 0) {
         kill(child);
@@ -122,7 +123,7 @@ public final class ProgramRun {
     return exit == 0 ? end(Result.OK, "") : end(Result.FAILED, exitText(exit));
   }
 
-  /** The JVM tells a signal as a shell does. */
+  /** Describes an exit code. Like a shell, the JVM reports death by signal N as code 128 + N. */
   private static String exitText(int exit) {
     return exit > 128 && exit < 160
         ? "the program was killed by signal " + (exit - 128)

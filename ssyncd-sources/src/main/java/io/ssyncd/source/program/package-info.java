@@ -1,4 +1,6 @@
-/** Programs that are not ssyncd's and that the daemon runs: hooks, checks, and Pound's own tool. */
+/**
+ * Runs external programs for the daemon: hooks, checks and poundctl. Start with {@link ProgramRun}.
+ */
 @NullMarked
 package io.ssyncd.source.program;
 

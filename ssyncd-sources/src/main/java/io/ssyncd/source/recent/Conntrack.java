@@ -6,28 +6,28 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whether Debian's {@code conntrack} tool tells of new flows, so that tables are looked at before
- * their turn.
+ * Settings for the {@code conntrack} program, whose new-flow events trigger early scans of the
+ * xt_recent tables.
  *
- * @param wanted whether it is to run at all
- * @param program the tool; empty: where Debian puts it, if it is there
+ * @param wanted whether to run the program
+ * @param program the program's path; if empty, Debian's standard locations are searched
  */
 public record Conntrack(boolean wanted, Optional<Path> program) {
-  /** If the tool is there. */
+  /** Uses conntrack if it is installed in a standard location. */
   public static final Conntrack AUTO = new Conntrack(true, Optional.empty());
 
-  /** Not. */
+  /** Disables the use of conntrack. */
   public static final Conntrack OFF = new Conntrack(false, Optional.empty());
 
   private static final List<Path> PLACES =
       List.of(Path.of("/usr/sbin/conntrack"), Path.of("/sbin/conntrack"));
 
-  /** This tool, which has to be there. */
+  /** Returns settings that require the conntrack program at the given path. */
   public static Conntrack by(Path program) {
     return new Conntrack(true, Optional.of(program));
   }
 
-  /** The tool to run; empty if there is none, or none is wanted. */
+  /** Returns the path of the program to run, or empty if conntrack is disabled or not installed. */
   Optional<Path> tool() {
     if (!wanted || program.isPresent()) {
       return program.filter(path -> wanted);

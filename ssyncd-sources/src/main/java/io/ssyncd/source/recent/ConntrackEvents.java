@@ -24,30 +24,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hears from {@code conntrack -E -e NEW} that new flows have come, of this network namespace alone:
- * a hint that tables may have changed, nothing more. What the tool prints is not understood, not
- * even read beyond 8 KB in 20 ms: it waits then, and loses events, which costs nobody anything, for
- * the tables are looked at all the same.
+ * Runs {@code conntrack -E -e NEW} and treats any output as a hint that the xt_recent tables may
+ * have changed. Only flows in this network namespace are seen. The output is not parsed, and at
+ * most 8 KB are read every 20 ms. Beyond that, conntrack blocks and loses events, which is harmless
+ * because the tables are also polled.
  *
- * <p>A tool that ends is started again after a second, and after up to a minute if it keeps ending:
- * it needs CAP_NET_ADMIN and the kernel's nf_conntrack_netlink. One that everybody on this host can
- * change is not run, see {@link ProgramFile}. One that is told to end and does not is killed, and
- * with a tool that is over whatever it started, see {@link Kin}. One that outlives a daemon killed
- * by force ends with the next event, for nobody reads it. Thread-safe; nothing here waits but its
- * own threads.
+ * <p>If conntrack exits, it is restarted with a backoff from one second to one minute. It needs
+ * CAP_NET_ADMIN and the kernel module nf_conntrack_netlink. A world-writable program is not run;
+ * see {@link ProgramFile}. A process that ignores SIGTERM is killed, as are its descendants; see
+ * {@link Kin}. If the daemon is killed, conntrack exits at the next event because its pipe is
+ * broken. Thread-safe; callers never block.
  */
 final class ConntrackEvents {
-  /** The most that is read at once. */
+  /** The maximum number of bytes per read of conntrack's output. */
   static final int READ_BYTES = 8 * 1024;
 
   private static final long BETWEEN_READS_MS = 20;
   private static final Duration INITIAL_BACKOFF = Duration.ofSeconds(1);
   private static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
 
-  /** A tool that ran for so long had not come to fail. */
+  /** The restart backoff is reset after conntrack has run for this long. */
   private static final long GOOD_RUN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** One that says something after so long is more than a complaint. */
+  /**
+   * Output within this time after the start may be an error message. Later output shows that
+   * conntrack works.
+   */
   private static final long WELL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final long TO_END_MS = 1_000;
@@ -60,7 +62,7 @@ final class ConntrackEvents {
   private final AtomicLong hints = new AtomicLong();
   private final AtomicLong restarts = new AtomicLong();
 
-  /** Whether it ever said something and went on. */
+  /** Whether conntrack has ever printed output without exiting right afterwards. */
   private volatile boolean heard;
 
   private boolean absenceTold;
@@ -72,9 +74,9 @@ final class ConntrackEvents {
   }
 
   /**
-   * Begins to hear.
+   * Starts conntrack, if it is enabled and installed.
    *
-   * @param onHint called after each read, by a thread of this object's own
+   * @param onHint called on the reader thread after each read of conntrack's output
    */
   synchronized void start(Runnable onHint) {
     stop();
@@ -91,7 +93,7 @@ final class ConntrackEvents {
     }
   }
 
-  /** Hears nothing more: the tool is told to end. */
+  /** Stops reading events and sends SIGTERM to conntrack. */
   synchronized void stop() {
     Run run = current;
     current = null;
@@ -100,29 +102,32 @@ final class ConntrackEvents {
     }
   }
 
-  /** Whether the tool runs. */
+  /** Returns whether the conntrack process is alive. */
   synchronized boolean running() {
     Run run = current;
     return run != null && run.alive();
   }
 
-  /** Whether the tool listens, has done so for a while, and never heard of anybody. */
+  /**
+   * Returns whether conntrack is running, is past its startup period, and has never reported a
+   * flow.
+   */
   synchronized boolean silent() {
     Run run = current;
     return run != null && !heard && run.alive() && System.nanoTime() - run.began > WELL_NANOS;
   }
 
-  /** How often it said something, since the start of this process. */
+  /** Returns the number of reads that yielded conntrack output since the daemon started. */
   long hints() {
     return hints.get();
   }
 
-  /** How often it ended though nobody had told it to. */
+  /** Returns how often conntrack exited unexpectedly or failed to start. */
   long restarts() {
     return restarts.get();
   }
 
-  /** From a start to a stop. */
+  /** Runs conntrack, and restarts it after each exit until stopped. */
   private final class Run implements Runnable {
     private final Path tool;
     private final Runnable onHint;
@@ -148,7 +153,8 @@ final class ConntrackEvents {
       Tool now = current;
       if (now != null) {
         now.process().destroy();
-        // The reader waits for a word of it, so it is not the one to see that nothing comes.
+        // Kill the process from a timer if it ignores SIGTERM. The reader thread cannot, because it
+        // is blocked on the output.
         CompletableFuture.delayedExecutor(TO_END_MS, TimeUnit.MILLISECONDS).execute(now::kill);
       }
     }
@@ -166,7 +172,8 @@ final class ConntrackEvents {
           boolean before = heard;
           began = System.nanoTime();
           String end = once(began);
-          // What one says that ends at once is a complaint.
+          // If conntrack exited right after starting, its output was an error message rather than
+          // an event.
           heard &= before || System.nanoTime() - began > WELL_NANOS;
           if (isOver()) {
             return;
@@ -191,7 +198,7 @@ final class ConntrackEvents {
       return over;
     }
 
-    /** One run of the tool; how it ended. */
+    /** Runs conntrack until it exits, and returns a description of why it exited. */
     private String once(long began) throws InterruptedException {
       String objection = ProgramFile.objection(tool).orElse(null);
       if (objection != null) {
@@ -257,7 +264,7 @@ final class ConntrackEvents {
     }
   }
 
-  /** One start of the tool, and whatever that starts. */
+  /** One conntrack process and its descendants. */
   private record Tool(ChildProcess child) {
     static Tool start(Path program) throws IOException {
       Tool started =
@@ -266,7 +273,8 @@ final class ConntrackEvents {
                   .mergeErrorsIntoOutput()
                   .trackDescendants()
                   .start());
-      // A child of a wrapper keeps the pipe open, silently, and the reader waiting.
+      // If a wrapper script exits, its child could keep the pipe open and block the reader thread,
+      // so kill the orphans.
       CompletableFuture<Void> unused =
           started.process().onExit().thenAcceptAsync(ended -> started.tidyUp());
       started.process().getOutputStream().close();
@@ -288,7 +296,10 @@ final class ConntrackEvents {
       say(child.kill());
     }
 
-    /** Its last words may not have been read yet. */
+    /**
+     * Kills the remaining descendants but leaves the pipe open, because the final error message may
+     * still be unread.
+     */
     void tidyUp() {
       say(child.killOrphans());
     }
@@ -301,7 +312,10 @@ final class ConntrackEvents {
     }
   }
 
-  /** The last line, without what a terminal would take for a command. */
+  /**
+   * Returns the end of the last output line, with non-printable characters replaced so that it is
+   * safe for a terminal.
+   */
   private static String lastWords(byte[] bytes, int count) {
     String text = new String(bytes, 0, count, StandardCharsets.US_ASCII).strip();
     String line = text.substring(text.lastIndexOf('\n') + 1);

@@ -10,14 +10,14 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Takes entries out of the cluster that no rule would look at any more and that the kernel does not
- * hold: those that a write did not put there because their time was over, and those that were taken
- * out again when it was. Only of tables that are there and whose policy says how long an entry
- * counts. What the kernel still holds stays until it vanishes there. Of one session; not
+ * Deletes expired xt_recent entries from the replicated state if the kernel does not hold them.
+ * Such entries were either never written because they had already expired, or were removed from the
+ * kernel on expiry. Only existing tables whose policy sets a lifetime are checked. An entry that
+ * the kernel still holds stays until the kernel drops it. Each poller has its own instance; not
  * thread-safe.
  */
 final class Expiry {
-  /** Members' clocks differ a little, and what one calls over another may still count. */
+  /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */
   static final Duration GRACE = Duration.ofSeconds(10);
 
   private static final long PAUSE_NANOS = Duration.ofSeconds(1).toNanos();
@@ -32,7 +32,7 @@ final class Expiry {
     this.reporter = reporter;
   }
 
-  /** Looks at these tables, once in a while. */
+  /** Deletes the expired entries of the given tables, at most once per second. */
   void tick(Set<String> names, long now) {
     if (ticked && now - tickedAt < PAUSE_NANOS) {
       return;
@@ -49,7 +49,7 @@ final class Expiry {
 
   private void expire(KernelTable table, Duration persistence) {
     if (!table.lock().tryLock()) {
-      return; // It is being written; the next tick is soon.
+      return; // The table is being written, so retry at the next tick.
     }
     try {
       long until = tables.overUntil(persistence.plus(GRACE));

@@ -7,18 +7,26 @@ import java.nio.file.PathMatcher;
 import java.util.List;
 import java.util.regex.PatternSyntaxException;
 
-/** A choice of tables by globs; a table's name is a file name, so they are those of files. */
+/**
+ * Selects xt_recent tables by glob patterns. Table names are file names, so the file glob syntax
+ * applies.
+ */
 final class Globs {
   private final List<PathMatcher> globs;
 
   /**
-   * @throws IllegalArgumentException naming the glob that is none
+   * Compiles the patterns.
+   *
+   * @throws IllegalArgumentException if a pattern is invalid; the message names the pattern
    */
   Globs(List<String> globs) {
     this.globs = globs.stream().map(Globs::compile).toList();
   }
 
-  /** Whether a glob fits; never for a name that this host's file names cannot spell. */
+  /**
+   * Returns whether any pattern matches the table name. A name that is not a valid file name on
+   * this host never matches.
+   */
   boolean match(String table) {
     try {
       Path name = Path.of(table);

@@ -13,37 +13,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells when the kernel's jiffies began on this host's clocks. Jiffies follow CLOCK_MONOTONIC, so
- * the offset between them is measured once and then looked after: no reading ends before its jiffy
- * begins, so the earliest of many is the begin, good to 0.2 ms. Neither a kernel constant nor the
- * time of boot would do: offsets of 252, 144 and -4 ms were seen between the nominal begin and the
- * true one.
+ * Relates the kernel's jiffies counter to this host's clocks. Jiffies follow CLOCK_MONOTONIC, so
+ * the offset is calibrated once and then only verified and refined. A reading never completes
+ * before its jiffy starts, so the earliest of many readings gives the start to within 0.2 ms.
+ * Neither a kernel constant nor the boot time is accurate enough: errors of 252, 144 and -4 ms were
+ * observed.
  *
- * <p>Thread-safe; a call takes up to 0.2 ms, the first one and those a minute after a jump 20 to
- * 350 ms.
+ * <p>Thread-safe. A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the
+ * first call and a minute after a clock jump.
  */
 public final class JiffiesClock {
-  /** How many readings an offset is taken from. */
+  /** The number of readings per calibration. */
   static final int READINGS = 50;
 
-  /** Readings that are late by more than this besides their tick may mean that a clock jumped. */
+  /** If the jiffies counter lags by more than one tick plus this time, a clock may have jumped. */
   private static final long LATE_NANOS = 50_000_000;
 
-  /** If all are for so long; a machine that its host keeps waiting is late for seconds. */
+  /**
+   * The clock is recalibrated when all readings have lagged for this long. A virtual machine on a
+   * busy host can lag for seconds without a clock jump.
+   */
   private static final Duration LATE_FOR = Duration.ofMinutes(1);
 
   /**
-   * A counter that is the same for so long is none: a copy of a file, say. Twenty milliseconds were
-   * seen of a true one, on a machine that its host kept waiting.
+   * A counter that does not advance for this long is not live; it may be a static copy of the file.
+   * A real counter was seen to stall for 20 ms in a virtual machine on a busy host.
    */
   private static final long STILL_NANOS = 500_000_000;
 
   private static final int CONFIRM_READINGS = 3;
 
-  /** How often both clocks are read for a moment at most, until nothing came between. */
+  /**
+   * The maximum number of attempts to read the monotonic clock and the wall clock without a
+   * scheduling delay in between.
+   */
   private static final int MOMENT_READINGS = 10;
 
-  /** How long a look at the counter holds. */
+  /** How long a reading of the jiffies counter is trusted before the counter is read again. */
   private static final long CONFIRM_NANOS = 100_000_000;
 
   private static final Logger log = LoggerFactory.getLogger(JiffiesClock.class);
@@ -54,12 +60,18 @@ public final class JiffiesClock {
   private @Nullable Calibration calibration;
   private String told = "";
 
-  /** For the status, which does not wait while the offset is measured; negative before that. */
+  /**
+   * The error of the last calibration, or negative before the first. It is volatile so that status
+   * requests do not block during a calibration.
+   */
   private volatile long errorNanos = -1;
 
   private final AtomicLong calibrations = new AtomicLong();
 
-  /** The clock of this kernel. */
+  /**
+   * Creates a clock that reads the running kernel's jiffies from timer_list, or from the scratch
+   * table as a fallback.
+   */
   public static JiffiesClock of(RecentConfig config, TableFiles files, JiffiesWidth width) {
     List<JiffiesReader> readers = new ArrayList<>();
     readers.add(new TimerList(config.timerList()));
@@ -68,30 +80,35 @@ public final class JiffiesClock {
   }
 
   /**
-   * @param readers the ways to learn jiffies, the best one first
-   * @param width of the kernel
+   * Creates an uncalibrated clock.
+   *
+   * @param readers the sources of the jiffies counter, in order of preference
+   * @param width the bit width of the kernel's counter
    */
   JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width) {
     this(readers, width, LATE_FOR);
   }
 
-  /** As the other one, with another patience for readings that are late. */
+  /**
+   * Creates an uncalibrated clock that recalibrates when its readings have lagged for {@code
+   * lateFor}.
+   */
   JiffiesClock(List<JiffiesReader> readers, JiffiesWidth width, Duration lateFor) {
     this.readers = List.copyOf(readers);
     this.width = width;
     this.lateFor = lateFor;
   }
 
-  /** The arithmetic of this kernel's jiffies. */
+  /** Returns the bit width of the kernel's jiffies counter. */
   public JiffiesWidth width() {
     return width;
   }
 
   /**
-   * Now, in both times.
+   * Returns the current time both in jiffies and as wall-clock time.
    *
-   * @throws IOException if no way to learn jiffies is open: stamps cannot be translated; the
-   *     message says what was tried
+   * @throws IOException if the jiffies counter cannot be read from any source; the message lists
+   *     the attempts
    */
   public synchronized JiffiesMoment moment() throws IOException, InterruptedException {
     Calibration current = calibration;
@@ -103,14 +120,14 @@ public final class JiffiesClock {
     return current.moment();
   }
 
-  /** How often the offset was measured: more than once means that a clock jumped. */
+  /** Returns the number of calibrations. More than one indicates a clock jump. */
   public long calibrations() {
     return calibrations.get();
   }
 
   /**
-   * How far off a translation may be besides its tick, in nanoseconds, as the last measurement
-   * found; empty before the first.
+   * Returns the conversion error in nanoseconds that the last calibration found, excluding the
+   * rounding to a tick. Empty before the first calibration.
    */
   public OptionalLong errorNanos() {
     long known = errorNanos;
@@ -138,7 +155,10 @@ public final class JiffiesClock {
             + (readers.size() == 1 ? "; no fallback is configured (recent.scratch-table)" : ""));
   }
 
-  /** An interrupt closes the reader's channel, which says nothing about the kernel's clock. */
+  /**
+   * Rethrows a read failure as an interrupt if the thread was interrupted. An interrupt closes the
+   * reader's channel, which is no fault of the kernel's clock.
+   */
   private static void throwIfInterrupted(IOException failure) throws InterruptedException {
     if (Thread.interrupted()) {
       InterruptedException interrupted =
@@ -148,7 +168,10 @@ public final class JiffiesClock {
     }
   }
 
-  /** Once: a clock that jumps all the time is counted, and must not fill the log. */
+  /**
+   * Logs a calibration only if the source or tick length changed, so that repeated clock jumps
+   * cannot flood the log.
+   */
   private void tell(Calibration made) {
     String text =
         "Reading the kernel's jiffies counter from "
@@ -170,7 +193,7 @@ public final class JiffiesClock {
     OptionalLong sinceBoot = TickLength.sinceBoot(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTick(reader, first);
     Calibration made = new Calibration(reader, tick, first);
-    // Spread over two ticks, so that some readings fall right behind one's begin.
+    // Spread the readings over two ticks, so that some fall just after the start of a tick.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
     long lastAsked = first.nanos();
@@ -190,14 +213,15 @@ public final class JiffiesClock {
         beginOfSecondHalf = Math.min(beginOfSecondHalf, made.begin(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
-        // The begin of a jiffy lies between the two.
+        // A jiffy started between the previous reading and this one, which bounds the error.
         made.errorNanos = Math.min(made.errorNanos, next.nanos() - lastAsked);
       }
       last = next;
       lastAsked = asked;
     }
     awaitTick(reader, first);
-    // A machine that is kept waiting by its host counts late, and all readings can be too late.
+    // In a virtual machine on a busy host, all readings can lag. The difference between the two
+    // halves of the readings estimates that error.
     made.errorNanos = Math.max(made.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
     return made;
   }
@@ -218,7 +242,7 @@ public final class JiffiesClock {
     return TickLength.between(first, reader.read(), width);
   }
 
-  /** Where jiffies stand on the time line of System.nanoTime(). */
+  /** The measured offset between the jiffies counter and {@link System#nanoTime()}. */
   private final class Calibration {
     private final JiffiesReader reader;
     private final long tick;
@@ -249,7 +273,10 @@ public final class JiffiesClock {
       }
     }
 
-    /** The earliest begin of the base jiffy that a reading allows for. */
+    /**
+     * Returns the {@link System#nanoTime()} at which the base jiffy started, as estimated from one
+     * reading. The true start is no later.
+     */
     private long begin(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
@@ -259,7 +286,7 @@ public final class JiffiesClock {
         return true;
       }
       try {
-        // A thread that is kept waiting while it reads is late as well.
+        // Retry, because a reading also appears late if this thread was descheduled during it.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
           long late = begin(reading) - baseNanos;
@@ -269,7 +296,8 @@ public final class JiffiesClock {
             return true;
           }
         }
-        // Measured anew at once, the clock would be as late as the machine is now.
+        // Do not recalibrate immediately, because that would build the machine's temporary lag into
+        // the offset.
         return observedNanos - inTimeNanos < lateFor.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);

@@ -1,8 +1,8 @@
 package io.ssyncd.source.recent;
 
 /**
- * An instant known both in jiffies and in wall-clock time: what translates one into the other. A
- * stamp in jiffies means some time within its tick; the middle is taken. Immutable.
+ * An instant expressed both in jiffies and in wall-clock time, used to convert between the two. A
+ * jiffies timestamp is taken to mean the middle of its tick. Immutable.
  */
 public final class JiffiesMoment {
   private static final long NANOS_PER_MILLI = 1_000_000;
@@ -15,12 +15,14 @@ public final class JiffiesMoment {
   private final long wallNanos;
 
   /**
-   * @param width of the kernel
-   * @param tickNanos length of a jiffy
-   * @param jiffies the counter now, as it should be
-   * @param observed the counter as it was last read, a moment before
-   * @param sinceTickNanos how long ago the counter went there, 0 to less than a tick
-   * @param wallNanos now, in nanoseconds since 1970
+   * Creates a reference instant.
+   *
+   * @param width the bit width of the kernel's counter
+   * @param tickNanos the length of a jiffy
+   * @param jiffies the extrapolated current value of the counter
+   * @param observed the value of the counter when it was last read
+   * @param sinceTickNanos the time since the current tick started, less than one tick
+   * @param wallNanos the current time in nanoseconds since 1970
    */
   JiffiesMoment(
       JiffiesWidth width,
@@ -37,36 +39,39 @@ public final class JiffiesMoment {
     this.wallNanos = wallNanos;
   }
 
-  /** The arithmetic of this kernel's jiffies. */
+  /** Returns the bit width of the kernel's jiffies counter. */
   public JiffiesWidth width() {
     return width;
   }
 
-  /** Now, in jiffies. */
+  /** Returns this instant in jiffies. */
   public long jiffies() {
     return jiffies;
   }
 
   /**
-   * What the counter showed up to 0.1 s ago. It lags behind {@link #jiffies} where the processor
-   * that counts sleeps or is not scheduled, as in virtual machines; what is stamped from now on is
-   * not before this.
+   * Returns the counter value that was actually read, up to 0.1 s earlier. It lags behind {@link
+   * #jiffies} if the timekeeping CPU is idle or descheduled, as in virtual machines. No later
+   * kernel timestamp is below this value.
    */
   public long observed() {
     return observed;
   }
 
-  /** Now, in wall-clock milliseconds since 1970. */
+  /** Returns this instant in wall-clock milliseconds since 1970. */
   public long wallMs() {
     return Math.floorDiv(wallNanos, NANOS_PER_MILLI);
   }
 
-  /** The length of a tick in milliseconds, rounded up. */
+  /** Returns the length of a tick in milliseconds, rounded up. */
   public long tickMs() {
     return (tickNanos + NANOS_PER_MILLI - 1) / NANOS_PER_MILLI;
   }
 
-  /** The wall-clock milliseconds of a stamp; neither after now nor before 1970. */
+  /**
+   * Converts a jiffies timestamp to wall-clock milliseconds, clamped to the range from 1970 to this
+   * instant.
+   */
   public long toWallMs(long stamp) {
     long ticks = width.since(jiffies, stamp);
     if (ticks <= 0) {
@@ -82,7 +87,10 @@ public final class JiffiesMoment {
     return Math.floorDiv(Math.max(0, Math.min(nanos, wallNanos)), NANOS_PER_MILLI);
   }
 
-  /** The stamp for wall-clock milliseconds, as this kernel holds it; one after now is now. */
+  /**
+   * Converts wall-clock milliseconds to this kernel's jiffies. A future time is clamped to this
+   * instant.
+   */
   public long toJiffies(long wallMs) {
     long past = Math.max(0, Math.min(wallMs, wallMs()));
     long middle = past * NANOS_PER_MILLI + NANOS_PER_MILLI / 2;

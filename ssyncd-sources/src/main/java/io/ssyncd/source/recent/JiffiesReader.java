@@ -2,24 +2,23 @@ package io.ssyncd.source.recent;
 
 import java.io.IOException;
 
-/** A way to learn the kernel's jiffies of the moment. */
+/** A source of the current value of the kernel's jiffies counter. */
 interface JiffiesReader {
   /**
-   * Reads once.
+   * Reads the counter once.
    *
-   * @throws IOException if the way is barred; the message names the file and says why
+   * @throws IOException if the source is not readable; the message gives the file and the cause
    */
   Reading read() throws IOException;
 
-  /** Where the readings come from, for operators. */
+  /** Returns the name of the source for log and error messages. */
   String name();
 
   /**
-   * The counter at an instant.
+   * One sample of the jiffies counter.
    *
-   * @param nanos of {@link System#nanoTime()}, after the jiffies were read, by no more than the
-   *     reading takes
-   * @param jiffies unsigned
+   * @param nanos the {@link System#nanoTime()} just after the counter was read
+   * @param jiffies the unsigned counter value
    */
   record Reading(long nanos, long jiffies) {}
 }

@@ -9,10 +9,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks at the kernel's jiffies all the time, so that a write finds a clock that has been measured
- * for long. A machine that its host keeps waiting counts its ticks late, and a clock measured in a
- * moment of that was seen to be 22 ms off; the earliest reading of a minute is not. A reading takes
- * 0.3 ms: one in 0.25 s at first, then one in 5 s.
+ * Samples the kernel's jiffies counter in the background, so that the clock is accurately
+ * calibrated before a write needs it. A virtual machine on a busy host counts ticks late, and a
+ * calibration at such a time was seen to be 22 ms off. Sampling for a minute removes that error. A
+ * sample takes 0.3 ms, and is taken every 0.25 s at first and then every 5 s.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class JiffiesWatch implements AutoCloseable {
   private static final long FIRST_MS = 250;
@@ -25,7 +27,7 @@ public final class JiffiesWatch implements AutoCloseable {
   private final RepeatedFailure bugs = new RepeatedFailure();
   private final CountDownLatch closed = new CountDownLatch(1);
 
-  /** Begins to look at this clock. */
+  /** Starts a daemon thread that samples the given clock. */
   public JiffiesWatch(JiffiesClock clock) {
     this.clock = clock;
     Threads.startDaemon("jiffies-watch", this::watch);
@@ -39,10 +41,10 @@ public final class JiffiesWatch implements AutoCloseable {
           JiffiesMoment unused = clock.moment();
           readings++;
         } catch (IOException barred) {
-          // Whoever needs the time is told why it cannot be had, and says so.
+          // Do not log here. Callers that need the clock get the same exception and report it.
           readings = FIRST_READINGS;
         } catch (RuntimeException e) {
-          // Nobody else would look after the clock.
+          // Keep running, because no other thread refines the calibration.
           long times = bugs.toSay(System.nanoTime());
           if (times > 0) {
             log.error(
@@ -59,7 +61,10 @@ public final class JiffiesWatch implements AutoCloseable {
     }
   }
 
-  /** Looks no more; a look under way comes to its end, for an interrupted one would complain. */
+  /**
+   * Stops sampling. A sample in progress is allowed to finish, because interrupting it would cause
+   * a spurious error.
+   */
   @Override
   public void close() {
     closed.countDown();

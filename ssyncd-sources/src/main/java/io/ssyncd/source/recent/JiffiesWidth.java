@@ -1,11 +1,12 @@
 package io.ssyncd.source.recent;
 
 /**
- * How many bits the kernel's {@code unsigned long} has, and with it the arithmetic of jiffies: they
- * wrap, five minutes after boot on a 32-bit kernel, so only differences mean anything.
+ * The bit width of the kernel's jiffies counter ({@code unsigned long}), with the matching
+ * wrap-around arithmetic. On a 32-bit kernel the counter first wraps five minutes after boot, so
+ * only differences are meaningful.
  */
 public enum JiffiesWidth {
-  /** A kernel of 32 bits: everything modulo 2^32. */
+  /** A 32-bit kernel, on which jiffies wrap modulo 2^32. */
   BITS_32 {
     @Override
     public long since(long later, long earlier) {
@@ -17,7 +18,7 @@ public enum JiffiesWidth {
       return jiffies & 0xFFFF_FFFFL;
     }
   },
-  /** A kernel of 64 bits. */
+  /** A 64-bit kernel. */
   BITS_64 {
     @Override
     public long since(long later, long earlier) {
@@ -30,13 +31,19 @@ public enum JiffiesWidth {
     }
   };
 
-  /** How many jiffies lie between two; negative if {@code later} is the earlier one. */
+  /**
+   * Returns the number of jiffies from {@code earlier} to {@code later}. The result is negative if
+   * {@code later} actually comes first.
+   */
   public abstract long since(long later, long earlier);
 
-  /** The value as this kernel would hold it; an unsigned number. */
+  /** Truncates a value to the width of the kernel's unsigned counter. */
   public abstract long wrap(long jiffies);
 
-  /** The width of the running kernel: a JVM of 64 bits needs one of 64. */
+  /**
+   * Infers the width of the running kernel from the JVM's architecture. A 64-bit JVM requires a
+   * 64-bit kernel.
+   */
   public static JiffiesWidth ofThisKernel() {
     String arch = System.getProperty("os.arch", "");
     return arch.contains("64") || arch.equals("s390x") ? BITS_64 : BITS_32;

@@ -12,26 +12,32 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What this node knows of one table: the rows as source or sink last saw them. A row that stays as
- * it is known is never news, so what the sink writes does not come back through the source.
+ * Caches the rows of one xt_recent table as they were last read or written. A row that matches the
+ * cache is not a change, so entries that ssyncd writes are not ingested again.
  *
- * <p>All but {@link #name} and {@link #lock} need the lock to be held. A writer holds it from its
- * first look at the table to its read-back; the source passes a locked table over.
+ * <p>All methods except {@link #name} and {@link #lock} require the lock. A writer holds the lock
+ * from its first read of the table until it has verified the write. The poller skips a locked
+ * table.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class KernelTable {
   private final String name;
   private final ReentrantLock lock = new ReentrantLock();
   final Map<RecentAddress, KnownRow> rows = new HashMap<>();
 
-  /** Numbers the source's readings. */
+  /** The sequence number of the latest scan of this table. */
   long readings;
 
-  /** The kernel's table that the rows were seen in; null if none was. */
+  /**
+   * An open handle on the kernel table from which the cached rows were read, or null if there is
+   * none.
+   */
   private TableFiles.@Nullable Sight sight;
 
   /**
-   * The term of this node as leader in which the table was written last; null if it never was in
-   * one.
+   * The fence of the leader term in which this member last wrote the table, or null if it never
+   * wrote the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderTerm;
 
@@ -39,22 +45,25 @@ public final class KernelTable {
     this.name = name;
   }
 
-  /** The table's name. */
   public String name() {
     return name;
   }
 
-  /** Guards the table's rows, here and in the kernel. */
+  /**
+   * Returns the lock that guards both the cached rows and this daemon's access to the kernel table.
+   */
   public ReentrantLock lock() {
     return lock;
   }
 
   /**
-   * Looks which table the kernel has by now. One that was made anew has lost its rows by accident;
-   * what is missing in the same one was taken out of it.
+   * Checks whether the kernel table was re-created, and opens a handle on the current table. Rows
+   * missing from a re-created table were lost by accident, whereas rows missing from the same table
+   * were deleted.
    *
-   * @return whether it is another one than the rows were seen in: nothing is known of it then
-   * @throws java.nio.file.NoSuchFileException if there is none; another one that comes will be told
+   * @return true if the table was re-created, so that the cached rows are invalid
+   * @throws java.nio.file.NoSuchFileException if the table does not exist; a later call detects its
+   *     re-creation
    */
   public boolean isAnew(TableFiles files) throws IOException {
     TableFiles.Sight last = sight;
@@ -68,16 +77,16 @@ public final class KernelTable {
     return last != null;
   }
 
-  /** Whether the kernel's table that was looked at last is there no more. */
+  /** Returns whether the kernel has destroyed the table that was last opened. */
   boolean isGone() {
     TableFiles.Sight last = sight;
     return last != null && !last.isThere();
   }
 
   /**
-   * The table is gone, and its rows with it.
+   * Clears the cache because the kernel table was destroyed.
    *
-   * @return those that had been taken out before
+   * @return the addresses of the rows that had already disappeared before the table did
    */
   List<RecentAddress> lost() {
     List<RecentAddress> before = new ArrayList<>();
@@ -90,7 +99,7 @@ public final class KernelTable {
     return before;
   }
 
-  /** No longer keeps an eye on the kernel's table. */
+  /** Closes the handle that is used to detect re-creation of the kernel table. */
   public void letGo() throws IOException {
     TableFiles.Sight last = sight;
     sight = null;
@@ -100,43 +109,49 @@ public final class KernelTable {
   }
 
   /**
-   * A leader has written the table: as long as its term holds this kernel is the truth, and what is
-   * taken out of it is to leave the cluster.
+   * Records that this member wrote the table as leader. While the fence holds, the kernel table is
+   * authoritative, and rows deleted from it are deleted from the replicated state.
    */
   public void truthFor(WriteOrder.Fence now) {
     leaderTerm = now;
   }
 
-  /** Whether what is missing, though it was known, was taken out of the truth. */
+  /**
+   * Returns whether the kernel table is authoritative, so that a missing cached row counts as a
+   * deletion to replicate.
+   */
   public boolean isTruth() {
     WriteOrder.Fence now = leaderTerm;
     return now != null && now.holds() && !isGone();
   }
 
-  /** A write found these rows and no others: nobody has taken out what was known besides. */
+  /**
+   * Drops all cached rows except those that a write found in the kernel. The dropped rows are not
+   * treated as deletions.
+   */
   public void retain(Set<RecentAddress> found) {
     rows.keySet().retainAll(found);
   }
 
-  /** A write found the row where the cluster wants it. */
+  /** Caches a row that a write found to be already up to date. */
   public void inPlace(RecentRow row) {
     rows.putIfAbsent(row.address(), new KnownRow(row, null, 0));
   }
 
   /**
-   * A write put {@code entry} in the place of what was known there.
+   * Records that {@code entry} was written to the kernel, replacing any cached row.
    *
-   * @param row what the table holds of it, without what packets may have added since
+   * @param row the row as written, without hits that packets may have added since
    */
   public void written(RecentRow row, RecentEntry entry) {
     rows.put(row.address(), new KnownRow(row, entry, row.lastSeen()));
   }
 
   /**
-   * The same in a kernel that keeps no ages: the row carries the time of the write, and rules that
-   * look at its age count it for longer than the entry's own time.
+   * Records that {@code entry} was written to a kernel that cannot restore timestamps. The row
+   * carries the time of the write, so rules match it for longer than they should.
    *
-   * @param row what the table holds of it, without what packets may have added since
+   * @param row the row as written, without hits that packets may have added since
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     KnownRow known = new KnownRow(row, null, 0);
@@ -145,9 +160,10 @@ public final class KernelTable {
   }
 
   /**
-   * The entries of rows that carry the time of a write, as far as nothing has refreshed them.
+   * Returns the entries whose rows carry the time of a write instead of their original time, and
+   * that no packet has refreshed.
    *
-   * @param untilMs only those whose client was seen at this time or before, in wall-clock
+   * @param untilMs includes only entries last seen at or before this wall-clock time in
    *     milliseconds
    */
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
@@ -161,7 +177,7 @@ public final class KernelTable {
     return entries;
   }
 
-  /** The cluster holds a newer state of an entry that was written: its row stands for that one. */
+  /** Associates an already written row with a newer replicated version of its entry. */
   public void standsFor(RecentEntry entry) {
     KnownRow known = rows.get(RecentAddress.of(entry.key().address()));
     if (known != null) {
@@ -169,7 +185,10 @@ public final class KernelTable {
     }
   }
 
-  /** The row no longer carries the time of a write: packets have refreshed it, or it is gone. */
+  /**
+   * Records that a row's timestamp no longer comes from a write, because a packet refreshed the row
+   * or the row is gone.
+   */
   public void settled(RecentAddress address) {
     KnownRow known = rows.get(address);
     if (known != null) {
@@ -177,34 +196,37 @@ public final class KernelTable {
     }
   }
 
-  /** The row was taken out of the table by this node. */
+  /** Records that this member deleted the row from the kernel table. */
   public void removed(RecentAddress address) {
     rows.remove(address);
   }
 
-  /** The table was emptied by this node, on an operator's word. */
+  /** Records that this member emptied the kernel table at an operator's request. */
   public void cleared() {
     rows.clear();
   }
 
-  /** The row of an address as it was last known; null if none is. */
+  /** Returns the cached row for an address, or null. */
   public @Nullable RecentRow known(RecentAddress address) {
     KnownRow known = rows.get(address);
     return known == null ? null : known.row;
   }
 
-  /** How many rows are known. */
+  /** Returns the number of cached rows. */
   public int knownRows() {
     return rows.size();
   }
 
-  /** Whether a row, as it is now, is what this node wrote in this life. */
+  /**
+   * Returns whether this daemon process wrote the row, and the row has no timestamp later than that
+   * write.
+   */
   public boolean isOwn(RecentRow row, JiffiesWidth width) {
     KnownRow known = rows.get(row.address());
     return known != null && known.isOwn(row, width);
   }
 
-  /** Whether a row is what this node wrote in this life, and not a packet came since. */
+  /** Returns whether this daemon process wrote the row, and no packet has changed the row since. */
   public boolean isUntouched(RecentRow row, JiffiesWidth width) {
     KnownRow known = rows.get(row.address());
     return known != null && known.isOwn(row, width) && known.row.equals(row);

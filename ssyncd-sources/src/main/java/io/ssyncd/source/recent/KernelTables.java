@@ -15,10 +15,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This host's tables: what source and sink share of them. Thread-safe.
+ * Access to this host's xt_recent tables, shared by the code that reads them and the code that
+ * writes them. Thread-safe.
  *
- * <p>Of names that are no record's scope, of those beyond {@link TableFiles#MAX_TABLES} and of
- * those that no glob of the configuration names nothing is ever seen.
+ * <p>A table is ignored if its name is not a valid scope name, if it exceeds {@link
+ * TableFiles#MAX_TABLES}, or if no configured glob matches it.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class KernelTables {
   private static final long TELLING_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -35,25 +38,28 @@ public final class KernelTables {
   private volatile Predicate<Scope> elsewhere = table -> false;
   private final AtomicLong toldAt = new AtomicLong(System.nanoTime() - TELLING_NANOS);
 
-  /** The tables of the running kernel. */
+  /** Creates an instance for the xt_recent tables of the running kernel. */
   public KernelTables(RecentConfig config) {
     this(config, new ProcTables(config.procDir()));
   }
 
-  /** The tables that {@code files} shows. */
+  /** Creates an instance that accesses the tables through {@code files}. */
   public KernelTables(RecentConfig config, TableFiles files) {
     this(config, files, JiffiesClock.of(config, files, JiffiesWidth.ofThisKernel()));
   }
 
-  /** The tables that {@code files} shows, with a clock of their own. */
+  /**
+   * Creates an instance that accesses the tables through {@code files} and uses the given jiffies
+   * clock.
+   */
   public KernelTables(RecentConfig config, TableFiles files, JiffiesClock clock) {
     this(config, files, clock, HostClock.system());
   }
 
   /**
-   * The tables that {@code files} shows, with clocks of their own.
+   * Creates an instance that accesses the tables through {@code files} and uses the given clocks.
    *
-   * @param wall says whose time is over, where a policy states how long an entry counts
+   * @param wall determines which entries have expired, for tables whose policy sets a lifetime
    */
   public KernelTables(RecentConfig config, TableFiles files, JiffiesClock clock, HostClock wall) {
     this.config = config;
@@ -63,81 +69,90 @@ public final class KernelTables {
     this.selection = new Globs(config.tables());
   }
 
-  /** How the tables are read and written. */
+  /** Returns the xt_recent settings. */
   public RecentConfig config() {
     return config;
   }
 
-  /** Where the tables are. */
+  /** Returns the object that reads and writes the tables' files. */
   public TableFiles files() {
     return files;
   }
 
-  /** What translates their stamps. */
+  /** Returns the clock that converts the tables' jiffies timestamps to wall-clock time. */
   public JiffiesClock clock() {
     return clock;
   }
 
-  /** Now, in wall-clock milliseconds since 1970, as policies count time. */
+  /**
+   * Returns the current time in milliseconds since 1970, from the clock that determines entry
+   * expiry.
+   */
   public long nowMs() {
     return wall.millis();
   }
 
   /**
-   * Entries that count for so long and were last seen at this time or before have had their time,
-   * in wall-clock milliseconds; {@link Long#MIN_VALUE}, for none, where they may only look so,
-   * because the clock was set forward.
+   * Returns the expiry cutoff in wall-clock milliseconds: entries with the given lifetime that were
+   * last seen at or before it have expired. Returns {@link Long#MIN_VALUE} if the clock recently
+   * stepped forward, because entries then appear older than they are.
    */
   public long overUntil(Duration life) {
     long now = wall.millis();
     return wall.wasSetForwardWithin(life.toMillis()) ? Long.MIN_VALUE : now - life.toMillis();
   }
 
-  /** What the kernel says of the module; read anew at every call. */
+  /** Reads the current version and parameters of the xt_recent kernel module. */
   public XtRecentModule module() {
     return XtRecentModule.read(config.moduleDir());
   }
 
-  /** Whether the table is one that the cluster keeps. */
+  /** Returns whether the configuration selects the table for replication. */
   public boolean selects(String table) {
     return selection.match(table) && !config.scratchTable().equals(java.util.Optional.of(table));
   }
 
-  /** Told which tables' entries are kept on this host by something else. */
+  /**
+   * Sets the predicate that identifies tables whose entries this host stores elsewhere, such as in
+   * nftables maps.
+   */
   public void takenInElsewhere(Predicate<Scope> what) {
     elsewhere = what;
   }
 
-  /** Whether a table's entries are kept by something else: it is not missing in the kernel. */
+  /**
+   * Returns whether this host stores the table's entries elsewhere, such as in an nftables map, so
+   * that the table need not exist.
+   */
   public boolean isElsewhere(String table) {
     return elsewhere.test(Scope.table(table));
   }
 
   /**
-   * The names of all tables that are there and kept in the cluster, in order.
+   * Returns the sorted names of all existing tables that are selected for replication.
    *
-   * @throws IOException if there is no folder of tables
+   * @throws IOException if the xt_recent directory does not exist
    */
   public List<String> names() throws IOException {
     return files.names().stream().filter(this::selects).toList();
   }
 
-  /** What is known of a table's rules; looked up once, for it is asked for each entry. */
+  /** Returns the table's policy. The result is cached, because it is needed for every entry. */
   public TablePolicy policy(String table) {
     return policies.computeIfAbsent(table, config::policy);
   }
 
-  /** What is known of a table; made at the first call. */
+  /** Returns the row cache for a table, creating it on first use. */
   public KernelTable table(String name) {
     return tables.computeIfAbsent(name, KernelTable::new);
   }
 
-  /** All tables that something is known of; a copy. */
+  /** Returns a copy of the list of all cached tables. */
   public List<KernelTable> known() {
     return List.copyOf(tables.values());
   }
 
-  /** Keeps an eye on no table any more. */
+  /** Closes the /proc file handles of all tables. */
   public void letGo() {
     for (KernelTable table : known()) {
       table.lock().lock();
@@ -154,26 +169,26 @@ public final class KernelTables {
     }
   }
 
-  /** Rows that could not be read, since the start of this process. */
+  /** Returns the number of unparsable rows since this process started. */
   public long malformed() {
     return malformed.get();
   }
 
   /**
-   * Reads a table row by row.
+   * Reads a table row by row. Malformed rows are counted and passed to the handler, and at most one
+   * per minute is logged.
    *
-   * @return how many rows could not be read; all are counted and handed over, and one a minute is
-   *     logged
-   * @throws java.nio.file.NoSuchFileException if no rule names the table
+   * @return the number of malformed rows
+   * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
   public int read(String table, RowHandler handler) throws IOException {
     return read(table, handler, () -> {});
   }
 
   /**
-   * The same, for who has more to do than to read a long table.
+   * Reads a table row by row, and lets the caller do other work during a long read.
    *
-   * @param between called after each piece of the table, when the kernel's lock is free
+   * @param between called after each chunk, while the kernel's table lock is not held
    */
   int read(String table, RowHandler handler, Runnable between) throws IOException {
     Counting counting = new Counting(handler);
@@ -189,7 +204,7 @@ public final class KernelTables {
     return counting.malformed;
   }
 
-  /** Reads a table as a whole. Malformed rows are logged, counted and left out. */
+  /** Reads all rows of a table. Malformed rows are logged, counted and skipped. */
   public Map<RecentAddress, RecentRow> read(String table) throws IOException {
     Map<RecentAddress, RecentRow> rows = new HashMap<>();
     read(
@@ -202,13 +217,16 @@ public final class KernelTables {
 
           @Override
           public void malformed(MalformedRow row) {
-            // Counted and logged by the reader; there is nothing to keep.
+            // The reader has already counted and logged the malformed row.
           }
         });
     return rows;
   }
 
-  /** A row of nonsense stays, and is read many times a second. */
+  /**
+   * Allows one log message per minute, because a malformed row stays in its table and is read many
+   * times per second.
+   */
   boolean mayTell(long now) {
     long last = toldAt.get();
     return now - last >= TELLING_NANOS && toldAt.compareAndSet(last, now);

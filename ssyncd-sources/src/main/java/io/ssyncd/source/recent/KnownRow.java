@@ -5,26 +5,37 @@ import io.ssyncd.session.RecentKey;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** What this node knows of a row: how it was last, and what in it is this node's own doing. */
+/**
+ * The last seen state of one xt_recent row, and which of its timestamps result from this member's
+ * own write.
+ */
 final class KnownRow {
-  /** How many stamps a row holds where neither the module nor a rule says otherwise. */
+  /**
+   * The number of timestamps per xt_recent row, unless a module parameter or a rule sets another.
+   */
   private static final int DEFAULT_RING = 32;
 
   RecentRow row;
 
-  /** The reading that last showed the row. */
+  /** The sequence number of the last scan that found this row. */
   long seenIn;
 
-  /** How many readings in a row did not show it. */
+  /** The number of consecutive scans that did not find this row. */
   int missed;
 
-  /** The entry that this node wrote there; null if it wrote none, or none of it is left. */
+  /**
+   * The entry that this member wrote to the row. Null if it wrote none, or if packets have replaced
+   * all written timestamps.
+   */
   private @Nullable RecentEntry written;
 
-  /** The newest stamp that comes from the write, in jiffies. */
+  /** The newest timestamp that results from this member's write, in jiffies. */
   private long writtenUntil;
 
-  /** Whether the kernel took the time of the write for the entry's, so that it counts too long. */
+  /**
+   * Whether the kernel recorded the time of the write instead of the entry's original time, so that
+   * the row expires too late.
+   */
   private boolean stamped;
 
   KnownRow(RecentRow row, @Nullable RecentEntry written, long writtenUntil) {
@@ -33,29 +44,38 @@ final class KnownRow {
     this.writtenUntil = writtenUntil;
   }
 
-  /** The row as it is now stands for {@code entry}, but carries the time of a write. */
+  /**
+   * Records that the row represents {@code entry}, but carries the time of a write instead of the
+   * entry's original time.
+   */
   void own(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     stamped = true;
   }
 
-  /** The entry that was written has a newer state in the cluster: the row stands for that one. */
+  /** Associates the row with a newer replicated version of the written entry. */
   void standsFor(RecentEntry entry) {
     written = entry;
   }
 
-  /** The kernel's word holds from now on, whatever this node wrote. */
+  /**
+   * Stops treating the row's timestamp as the time of a write, so that the kernel's timestamp
+   * decides its expiry.
+   */
   void settle() {
     stamped = false;
   }
 
-  /** The entry that the row stands for, if it carries the time of a write instead of its own. */
+  /**
+   * Returns the written entry if the row still carries the time of the write instead of the entry's
+   * original time; otherwise null.
+   */
   @Nullable RecentEntry stampedEntry(JiffiesWidth width) {
     return stamped && isOwn(width) ? written : null;
   }
 
-  /** When the client was seen last, in wall-clock milliseconds. */
+  /** Returns when the client was last seen, in wall-clock milliseconds. */
   long lastSeenMs(JiffiesMoment moment) {
     RecentEntry base = written;
     return base != null && isOwn(moment.width())
@@ -63,20 +83,23 @@ final class KnownRow {
         : moment.toWallMs(row.lastSeen());
   }
 
-  /** Whether the row, as it was last, is what this node wrote, and no packet came since. */
+  /** Returns whether this member wrote the cached row, and no packet has refreshed it since. */
   boolean isOwn(JiffiesWidth width) {
     return isOwn(row, width);
   }
 
-  /** Whether the row, as it is {@code now}, is what this node wrote. */
+  /**
+   * Returns whether this member wrote the row, and its current state {@code now} has no later
+   * timestamp.
+   */
   boolean isOwn(RecentRow now, JiffiesWidth width) {
     return written != null && width.since(now.lastSeen(), writtenUntil) <= 0;
   }
 
   /**
-   * The entry that the changed row {@code now} stands for. Stamps that come from this node's write
-   * are not translated: they stand for those of the entry that was written, which a stock kernel
-   * could not take.
+   * Converts the changed row {@code now} to a replicated entry. Timestamps that result from this
+   * member's write are replaced with those of the written entry, because an unpatched kernel cannot
+   * store the original timestamps.
    */
   RecentEntry entry(String table, RecentRow now, JiffiesMoment moment) {
     RecentEntry base = written;
@@ -102,7 +125,9 @@ final class KnownRow {
     return new RecentEntry(base.key(), now.ttl(), newest(stamps));
   }
 
-  /** The entry that a row stands for which this node did not write. */
+  /**
+   * Converts a row that this member did not write to a replicated entry with wall-clock timestamps.
+   */
   static RecentEntry translate(String table, RecentRow row, JiffiesMoment moment) {
     long[] stamps = new long[row.stamps()];
     for (int i = 0; i < stamps.length; i++) {

@@ -1,12 +1,12 @@
 package io.ssyncd.source.recent;
 
 /**
- * A row that could not be read.
+ * Describes a row of an xt_recent table that could not be parsed.
  *
  * @param table the table's name
- * @param line the row's number, from 1
- * @param offset where in the table's text the trouble is, in bytes from 0
- * @param problem what was wrong there
+ * @param line the 1-based line number
+ * @param offset the 0-based byte offset of the error in the table's text
+ * @param problem a description of the error
  */
 public record MalformedRow(String table, long line, long offset, String problem) {
   @Override

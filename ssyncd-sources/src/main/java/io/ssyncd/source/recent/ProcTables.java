@@ -21,11 +21,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tables of a network namespace: {@code /proc/net/xt_recent}, or {@code
- * /proc/PID/net/xt_recent} of a process in another one.
+ * Accesses the xt_recent tables of a network namespace through {@code /proc/net/xt_recent}, or
+ * through {@code /proc/PID/net/xt_recent} for another namespace.
  */
 public final class ProcTables implements TableFiles {
-  /** The kernel hands out 4 KB a read, more only if one row is longer. */
+  /** The kernel returns 4 KB per read, and more only if a single row is longer. */
   private static final int READ_BYTES = 8 * 1024;
 
   private static final Logger log = LoggerFactory.getLogger(ProcTables.class);
@@ -33,10 +33,13 @@ public final class ProcTables implements TableFiles {
   private final Path directory;
   private final AtomicBoolean truncated = new AtomicBoolean();
 
-  /** The buffer of the last reader; tables are read many times a second, mostly by one thread. */
+  /**
+   * The buffer from the previous read, kept for reuse. Tables are read many times per second,
+   * mostly by one thread.
+   */
   private final AtomicReference<byte @Nullable []> spare = new AtomicReference<>();
 
-  /** The tables below {@code directory}. */
+  /** Creates an instance for the table files in {@code directory}. */
   public ProcTables(Path directory) {
     this.directory = directory;
   }
@@ -82,21 +85,23 @@ public final class ProcTables implements TableFiles {
   @Override
   public boolean isEmpty(String table) throws IOException {
     try (FileChannel file = FileChannel.open(directory.resolve(table), StandardOpenOption.READ)) {
-      return file.read(ByteBuffer.allocate(1)) <= 0; // the kernel prints rows until that is full
+      return file.read(ByteBuffer.allocate(1))
+          <= 0; // A one-byte buffer makes the kernel format at most one row.
     }
   }
 
   /**
-   * An open file tells: once the last rule that names a table is gone, so is the entry of /proc
-   * behind the file, and each call fails from then on (proc_reg_llseek in the kernel's
-   * fs/proc/inode.c), whatever of that name comes after. Nothing else does: the number of the file
-   * is used again, and its times are those of the look. It holds neither the table nor the module.
+   * Keeps the table's /proc file open to detect the table's destruction. Once the last rule that
+   * uses the table is removed, every call on that descriptor fails, even if a table of the same
+   * name is created (proc_reg_llseek in the kernel's fs/proc/inode.c). File attributes cannot show
+   * this, because inode numbers are reused and the times are those of the lookup. The descriptor
+   * pins neither the table nor the module.
    */
   @Override
   public Sight sight(String table) throws IOException {
     RandomAccessFile file;
     try {
-      // Not a channel: an interrupt would close that.
+      // Avoid FileChannel, because an interrupt would close it.
       file = new RandomAccessFile(directory.resolve(table).toFile(), "r");
     } catch (FileNotFoundException e) {
       Path path = directory.resolve(table);

@@ -4,17 +4,20 @@ import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 
 /**
- * A client's address as a table holds it. Immutable.
+ * A client's IP address in an xt_recent table. Immutable.
  *
- * @param v6 whether it is an IPv6 one
- * @param high the first eight bytes of an IPv6 address in network order; 0 for IPv4
- * @param low the last eight bytes; of an IPv4 address its four, as an unsigned number
+ * @param v6 whether the address is IPv6
+ * @param high the first eight bytes of an IPv6 address in network order, or 0 for IPv4
+ * @param low the last eight bytes of an IPv6 address, or the IPv4 address as an unsigned number
  */
 public record RecentAddress(boolean v6, long high, long low) {
-  /** The most bytes that {@link #print} appends: an IPv6 address in full. */
+  /**
+   * The maximum number of bytes that {@link #print} appends, which is the length of an uncompressed
+   * IPv6 address.
+   */
   public static final int MAX_TEXT_BYTES = 39;
 
-  /** The address of a record's key: 4 or 16 bytes. */
+  /** Creates an address from the 4 or 16 bytes of a record's key. */
   public static RecentAddress of(Bytes address) {
     ByteBuffer bytes = ByteBuffer.wrap(address.toArray());
     return switch (address.length()) {
@@ -35,7 +38,7 @@ public record RecentAddress(boolean v6, long high, long low) {
     return new RecentAddress(/* v6= */ true, high, low);
   }
 
-  /** The address in network order: 4 or 16 bytes. */
+  /** Returns the 4 or 16 bytes of the address in network order. */
   public Bytes toBytes() {
     return v6
         ? Bytes.of(ByteBuffer.allocate(16).putLong(high).putLong(low).array())
@@ -63,7 +66,7 @@ public record RecentAddress(boolean v6, long high, long low) {
     }
   }
 
-  /** Appends an unsigned number of up to 64 bits. */
+  /** Appends an unsigned 64-bit number as decimal digits. */
   public static void decimal(long unsigned, ByteBuffer to) {
     if (unsigned < 0 || unsigned > 9) {
       decimal(Long.divideUnsigned(unsigned, 10), to);
@@ -71,7 +74,7 @@ public record RecentAddress(boolean v6, long high, long low) {
     to.put((byte) ('0' + Long.remainderUnsigned(unsigned, 10)));
   }
 
-  /** The address as the kernel prints it. */
+  /** Returns the address in the kernel's text format. */
   @Override
   public String toString() {
     ByteBuffer text = ByteBuffer.allocate(MAX_TEXT_BYTES);

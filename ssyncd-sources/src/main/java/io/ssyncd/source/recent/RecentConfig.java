@@ -6,18 +6,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Which kernel tables there are, and how they are read and written. A value object.
+ * Immutable settings that select xt_recent tables and control how they are read and written.
  *
- * @param procDir the folder of the tables
- * @param tables globs of the tables that are kept in the cluster; others are left alone
- * @param interval between two looks at a table that is cheap to read and does not change, 10 ms to
- *     1 min
- * @param policies what is known of tables; the first whose glob fits holds
- * @param scratchTable a table of our own that tells the jiffies where timer_list cannot be read; a
- *     rule has to name it, and it is never kept in the cluster
- * @param timerList the kernel's list of timers, which tells the jiffies
- * @param moduleDir the folder of the module's version and parameters
- * @param conntrack how new clients are heard of before their tables' turn
+ * @param procDir the directory of the table files
+ * @param tables glob patterns of the tables to replicate; other tables are ignored
+ * @param interval the time between scans of a small, unchanged table, from 10 ms to 1 min
+ * @param policies the per-table policies; the first one whose glob matches applies
+ * @param scratchTable a dedicated table from which jiffies are read if timer_list is unreadable; an
+ *     iptables rule must use it, and it is never replicated
+ * @param timerList the kernel's timer_list file, from which jiffies are read
+ * @param moduleDir the directory with the module's version and parameters
+ * @param conntrack whether conntrack events trigger early scans
  */
 public record RecentConfig(
     Path procDir,
@@ -43,7 +42,9 @@ public record RecentConfig(
     }
   }
 
-  /** This host's tables, every 200 ms; nothing is known of them. */
+  /**
+   * Returns settings that scan all of this host's tables every 200 ms, with no per-table policies.
+   */
   public static RecentConfig defaults() {
     return new RecentConfig(
         Path.of("/proc/net/xt_recent"),
@@ -56,55 +57,58 @@ public record RecentConfig(
         Conntrack.AUTO);
   }
 
-  /** The same with another folder of tables. */
+  /** Returns a copy with the given directory of table files. */
   public RecentConfig withProcDir(Path dir) {
     return new RecentConfig(
         dir, tables, interval, policies, scratchTable, timerList, moduleDir, conntrack);
   }
 
-  /** The same with another choice of tables. */
+  /** Returns a copy that selects the tables matching the given glob patterns. */
   public RecentConfig withTables(List<String> globs) {
     return new RecentConfig(
         procDir, globs, interval, policies, scratchTable, timerList, moduleDir, conntrack);
   }
 
-  /** The same with another interval. */
+  /** Returns a copy with the given scan interval. */
   public RecentConfig withInterval(Duration time) {
     return new RecentConfig(
         procDir, tables, time, policies, scratchTable, timerList, moduleDir, conntrack);
   }
 
-  /** The same with other policies. */
+  /** Returns a copy with the given per-table policies. */
   public RecentConfig withPolicies(List<TablePolicy> known) {
     return new RecentConfig(
         procDir, tables, interval, known, scratchTable, timerList, moduleDir, conntrack);
   }
 
-  /** The same with a scratch table. */
+  /**
+   * Returns a copy that uses the given xt_recent table as a fallback for reading the jiffies
+   * counter.
+   */
   public RecentConfig withScratchTable(String table) {
     return new RecentConfig(
         procDir, tables, interval, policies, Optional.of(table), timerList, moduleDir, conntrack);
   }
 
-  /** The same with another list of timers. */
+  /** Returns a copy with the given path in place of {@code /proc/timer_list}. */
   public RecentConfig withTimerList(Path file) {
     return new RecentConfig(
         procDir, tables, interval, policies, scratchTable, file, moduleDir, conntrack);
   }
 
-  /** The same with another folder of the module. */
+  /** Returns a copy with the given path in place of {@code /sys/module/xt_recent}. */
   public RecentConfig withModuleDir(Path dir) {
     return new RecentConfig(
         procDir, tables, interval, policies, scratchTable, timerList, dir, conntrack);
   }
 
-  /** The same with another way to hear of new clients. */
+  /** Returns a copy with the given conntrack settings. */
   public RecentConfig withConntrack(Conntrack events) {
     return new RecentConfig(
         procDir, tables, interval, policies, scratchTable, timerList, moduleDir, events);
   }
 
-  /** What is known of a table. */
+  /** Returns the first policy whose glob matches the table, or {@link TablePolicy#NONE}. */
   public TablePolicy policy(String table) {
     return policies.stream()
         .filter(policy -> new Globs(List.of(policy.tables())).match(table))

@@ -3,8 +3,8 @@ package io.ssyncd.source.recent;
 import java.util.Arrays;
 
 /**
- * A row of a table in this host's own time: what is compared to see whether anything happened.
- * Immutable.
+ * An immutable row of an xt_recent table, with timestamps in this host's raw jiffies. Rows are
+ * compared to detect changes.
  */
 public final class RecentRow {
   private final RecentAddress address;
@@ -12,9 +12,11 @@ public final class RecentRow {
   private final long[] stamps;
 
   /**
-   * @param address whose row it is
-   * @param ttl 0 to 255
-   * @param stamps raw jiffies, oldest first, at least one; the array is taken over
+   * Creates a row without copying the array.
+   *
+   * @param address the client's address
+   * @param ttl the IP TTL, from 0 to 255
+   * @param stamps at least one timestamp in raw jiffies, oldest first
    */
   RecentRow(RecentAddress address, int ttl, long[] stamps) {
     this.address = address;
@@ -22,7 +24,7 @@ public final class RecentRow {
     this.stamps = stamps;
   }
 
-  /** A row of these stamps, oldest first. */
+  /** Creates a row with the given jiffies timestamps, oldest first. */
   public static RecentRow of(RecentAddress address, int ttl, long... stamps) {
     if (stamps.length == 0) {
       throw new IllegalArgumentException("an xt_recent entry must have at least one timestamp");
@@ -30,32 +32,37 @@ public final class RecentRow {
     return new RecentRow(address, ttl, stamps.clone());
   }
 
-  /** Whose row it is. */
+  /** Returns the client's IP address. */
   public RecentAddress address() {
     return address;
   }
 
-  /** The time to live that the kernel kept; 0 if no packet made the row, but a write. */
+  /**
+   * Returns the IP TTL that the kernel recorded, or 0 if the row was created by a write rather than
+   * by a packet.
+   */
   public int ttl() {
     return ttl;
   }
 
-  /** How many stamps there are, at least one. */
+  /** Returns the number of timestamps, which is at least one. */
   public int stamps() {
     return stamps.length;
   }
 
-  /** The stamp at {@code index} in jiffies, 0 being the oldest. */
+  /** Returns the timestamp at {@code index} in jiffies. Index 0 is the oldest. */
   public long stamp(int index) {
     return stamps[index];
   }
 
-  /** The newest stamp in jiffies. */
+  /** Returns the newest timestamp in jiffies. */
   public long lastSeen() {
     return stamps[stamps.length - 1];
   }
 
-  /** Whether {@code count} values of {@code others} are this row's stamps. */
+  /**
+   * Returns whether the first {@code count} values of {@code others} equal this row's timestamps.
+   */
   boolean hasStamps(long[] others, int count) {
     return Arrays.equals(stamps, 0, stamps.length, others, 0, count);
   }

@@ -18,7 +18,10 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The source between a start and a stop: a thread that looks at the tables when they are due. */
+/**
+ * The polling thread that scans each xt_recent table when it is due. A new instance is created each
+ * time the source starts.
+ */
 final class RecentSession implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final Logger log = LoggerFactory.getLogger(RecentSession.class);
@@ -33,27 +36,27 @@ final class RecentSession implements Runnable {
   private final Expiry expiry;
   private final Semaphore wake = new Semaphore(0);
 
-  /** Tables that this session has looked at. */
+  /** The tables that this poller has scanned at least once. */
   private final Set<String> looked = new HashSet<>();
 
-  /** Tables that are to be held against the cluster's once more. */
+  /** The tables that need another full comparison with the replicated state. */
   private final Set<String> uncompared = new HashSet<>();
 
   private boolean begun;
   private boolean failed;
   private boolean writeBackWanted;
 
-  /** The processor time of looks between the pieces of the one under way. */
+  /** The total CPU time spent scanning small tables between the chunks of another table's scan. */
   private long besides;
 
   private long glancedAt;
 
-  /** Who came since the last round. */
+  /** The number of new clients found in the current polling round. */
   private int newClients;
 
   /**
-   * A hint came while a table was being read: the place of its new row may have been passed, so
-   * that look is no answer.
+   * Whether a conntrack event arrived during a table scan. That scan may already have passed the
+   * new row's position, so another scan is needed.
    */
   private boolean hintUnderWay;
 
@@ -77,24 +80,27 @@ final class RecentSession implements Runnable {
     this.expiry = new Expiry(tables, reporter);
   }
 
-  /** Reports nothing more, from the return of this call on; the thread ends soon. */
+  /**
+   * Stops the poller. No change is published after this method returns, and the thread exits soon
+   * afterwards.
+   */
   void stop() {
     reporter.silence();
     wake.release();
   }
 
-  /** A table was emptied on purpose; its lock is held. */
+  /** Publishes that an operator emptied the table. The caller must hold the table's lock. */
   void cleared(String table) {
     reporter.clear(Scope.table(table));
   }
 
-  /** Everything is to be looked at once more. */
+  /** Requests a full comparison of all tables with the replicated state. */
   void resync() {
     resyncWanted = true;
     wake.release();
   }
 
-  /** There may be news in any table. From any thread. */
+  /** Signals that any table may have changed. May be called from any thread. */
   void hint() {
     if (!hinted) {
       hinted = true;
@@ -102,7 +108,10 @@ final class RecentSession implements Runnable {
     }
   }
 
-  /** How often the dearest table is read. From any thread. */
+  /**
+   * Returns the scan cost and interval of the table that is most expensive to scan. May be called
+   * from any thread.
+   */
   PollSchedule.Pace pace() {
     return pace;
   }
@@ -139,7 +148,10 @@ final class RecentSession implements Runnable {
     return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(presence.present(), now, most));
   }
 
-  /** A bug in one round must not end the ingest of all tables. */
+  /**
+   * Runs one polling round and catches runtime exceptions, so that a bug does not stop the ingest
+   * of all tables.
+   */
   private void guardedRound() throws InterruptedException {
     try {
       if (resyncWanted) {
@@ -214,8 +226,8 @@ final class RecentSession implements Runnable {
   }
 
   /**
-   * Between two pieces of a table that is being read: one of 100,000 rows takes seconds, which
-   * cheap ones that are due do not wait for.
+   * Scans the small tables that are due, between two chunks of another table's scan. A table with
+   * 100,000 rows takes seconds to read, and must not delay the others.
    */
   private void glance(String under) {
     long now = System.nanoTime();
@@ -230,7 +242,8 @@ final class RecentSession implements Runnable {
         try {
           look(tables.table(name), () -> {});
         } catch (InterruptedException e) {
-          // The read under way ends by it, and the session with that.
+          // Restoring the interrupt flag aborts the enclosing table read, which then ends the
+          // poller.
           Thread.currentThread().interrupt();
           return;
         }
@@ -258,7 +271,9 @@ final class RecentSession implements Runnable {
       health.look();
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (table.isGone()) {
-        presence.missed(); // What was read may be of two tables.
+        presence
+            .missed(); // Discard the scan, because its rows may come from both the old and a
+                       // re-created table.
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -271,7 +286,7 @@ final class RecentSession implements Runnable {
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       if (table.isGone()) {
-        presence.missed(); // It went away while it was read.
+        presence.missed(); // The table was destroyed during the read.
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -321,7 +336,10 @@ final class RecentSession implements Runnable {
     }
   }
 
-  /** The rules that name it were loaded anew: an accident. */
+  /**
+   * Handles a table that was re-created because its iptables rules were reloaded. The lost rows are
+   * restored rather than replicated as deletions.
+   */
   private void madeAnew(KernelTable table) {
     int rows = table.knownRows();
     List<RecentAddress> before = table.lost();

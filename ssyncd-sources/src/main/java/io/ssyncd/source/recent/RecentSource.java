@@ -16,17 +16,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports what happens in this host's xt_recent tables, by looking at them again and again: the
- * kernel tells nobody. New clients show in conntrack events as well; these are a reason to look, no
- * more, see {@link ConntrackEvents}.
+ * Ingests changes from this host's xt_recent tables by polling, because the kernel sends no
+ * notifications. Conntrack events only trigger earlier polls; see {@link ConntrackEvents}.
  *
- * <p>Changes are found among the raw stamps of this host, and a stamp is translated once, when it
- * is news: translating it again could differ by a tick. A row that vanishes from a table was taken
- * out of it, be it the last, and is a deletion, once two looks have missed it. A table that is gone
- * lost the rules that named it, and one that was made anew got them back: both are accidents.
- * Nothing is deleted then; the node is asked to write the table back, at most once in {@link
- * WriteBack#PAUSE}. Where a policy says how long entries count, those of the cluster whose time is
- * over leave it once the kernel holds them no longer, see {@link Expiry}.
+ * <p>Changes are detected by comparing raw jiffies. Each timestamp is converted to wall-clock time
+ * only once, because a second conversion could differ by a tick. A row that is missing in two
+ * consecutive scans is replicated as a deletion, even if it was the table's last row. If a table
+ * disappears or is re-created, its rules were removed or reloaded, so nothing is deleted. The
+ * member is instead asked to restore the table, at most once per {@link WriteBack#PAUSE}. If a
+ * policy sets a lifetime, expired entries leave the replicated state once the kernel no longer
+ * holds them; see {@link Expiry}.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
@@ -37,7 +36,7 @@ public final class RecentSource implements SessionSource {
   private volatile @Nullable RecentSession session;
   private volatile boolean standby;
 
-  /** A source that is not started yet. */
+  /** Creates a source in the stopped state. */
   public RecentSource(KernelTables tables) {
     this.tables = tables;
     this.newFlows = new ConntrackEvents(tables.config().conntrack(), health);
@@ -59,7 +58,10 @@ public final class RecentSource implements SessionSource {
     return true;
   }
 
-  /** The counters and warnings of the source describe ingesting, so standby mode has its own. */
+  /**
+   * Starts polling in standby mode. That mode uses separate counters and warnings, because the
+   * source's own describe the leader's ingest.
+   */
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
     Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
@@ -95,8 +97,8 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * A table was emptied on an operator's word: the cluster is to hold nothing of it, whatever of it
-   * is on its way there. The table's lock is held. Does nothing on a stopped source.
+   * Clears a table in the replicated state, including pending changes, after an operator emptied it
+   * in the kernel. The caller must hold the table's lock. Does nothing if the source is stopped.
    */
   public synchronized void cleared(String table) {
     RecentSession current = session;
@@ -105,7 +107,10 @@ public final class RecentSource implements SessionSource {
     }
   }
 
-  /** What the tables' clock, the events of new flows and the looks are like now. Never blocks. */
+  /**
+   * Returns the current metrics for the jiffies clock, conntrack events and table scans. Never
+   * blocks.
+   */
   public List<Figure> figures() {
     List<Figure> all = new ArrayList<>();
     JiffiesClock clock = tables.clock();
@@ -163,7 +168,7 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public SourceStatus status() {
-    // A stopped source does not look: what was wrong when it last did may be over.
+    // A stopped source does not scan, so its earlier warnings may be out of date and are omitted.
     boolean stopped = session == null || standby;
     return new SourceStatus(
         stopped ? areThere() : health.connected(),
@@ -172,7 +177,10 @@ public final class RecentSource implements SessionSource {
         stopped ? List.of() : health.warnings());
   }
 
-  /** On a follower as well an operator wants to know whether there is a kernel to write to. */
+  /**
+   * Returns whether the xt_recent tables can be listed. On a follower, this shows operators whether
+   * entries could be written to the kernel.
+   */
   private boolean areThere() {
     try {
       List<String> unused = tables.names();

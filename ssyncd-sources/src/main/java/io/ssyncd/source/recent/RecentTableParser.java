@@ -4,18 +4,22 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * Reads the text of an xt_recent table as it comes, in pieces of any size:
+ * An incremental parser for the text of an xt_recent table, which accepts chunks of any size. Each
+ * row has the form
  *
  * <pre>src=ADDRESS ttl: N last_seen: JIFFIES oldest_pkt: INDEX JIFFIES, JIFFIES, ...</pre>
  *
- * (recent_seq_show in the kernel's net/netfilter/xt_recent.c; IPv6 addresses are printed in full.)
- * A row of nonsense is reported and passed over. One parser reads one table once; not thread-safe.
+ * See recent_seq_show in the kernel's net/netfilter/xt_recent.c. IPv6 addresses are not compressed.
+ * A malformed row is reported and skipped. An instance parses one table once, and is not
+ * thread-safe.
  */
 public final class RecentTableParser {
-  /** The longest row: the largest ring of 65,536 stamps, each of 20 digits and a separator. */
+  /**
+   * The maximum row length, which allows for 65,536 timestamps of 20 digits plus a separator each.
+   */
   public static final int MAX_ROW_BYTES = 65_536 * 22 + 256;
 
-  /** The most rows of a table that are looked at. */
+  /** The maximum number of rows that are parsed per table. */
   public static final int MAX_ROWS = 4_000_000;
 
   private static final byte[] SRC = ascii("src=");
@@ -31,21 +35,26 @@ public final class RecentTableParser {
   private final RowView row;
   private final RowCursor cursor = new RowCursor();
 
-  /** The begin of a row whose end has not come; the kernel's pieces mostly end with a row. */
+  /**
+   * Buffers a row that continues in the next chunk. This is rare, because the kernel's chunks
+   * usually end at a row boundary.
+   */
   private byte[] rest = NONE;
 
   private int length;
 
-  /** Where the row that comes next, or has begun, lies in the table's text. */
+  /** The byte offset of the current or next row in the table's text. */
   private long offset;
 
   private long line = 1;
   private boolean skipping;
 
   /**
-   * @param table the table's name, for errors
-   * @param width of the kernel whose table it is
-   * @param handler takes what is read
+   * Creates a parser for one read of a table.
+   *
+   * @param table the table's name, for error messages
+   * @param width the bit width of the kernel's jiffies counter
+   * @param handler receives the parsed rows
    */
   public RecentTableParser(String table, JiffiesWidth width, RowHandler handler) {
     this.table = table;
@@ -53,7 +62,10 @@ public final class RecentTableParser {
     this.row = new RowView(width);
   }
 
-  /** Takes the next piece of the table's text. Rows that lie in it whole are not copied. */
+  /**
+   * Parses the next chunk of the table's text. Rows that lie entirely within the chunk are not
+   * copied.
+   */
   public void feed(byte[] bytes, int from, int count) {
     int end = from + count;
     int at = from;
@@ -90,7 +102,7 @@ public final class RecentTableParser {
     length += count;
   }
 
-  /** Says that the table's text has ended. */
+  /** Signals the end of the input, and reports an incomplete last row as malformed. */
   public void end() {
     if (length > 0 && !skipping) {
       malformed(length, "the file ends in the middle of a line");
@@ -98,7 +110,7 @@ public final class RecentTableParser {
     length = 0;
   }
 
-  /** How many rows were seen, good and bad. */
+  /** Returns the number of rows seen so far, including malformed ones. */
   public long lines() {
     return line - 1;
   }
@@ -123,13 +135,18 @@ public final class RecentTableParser {
   }
 
   /**
-   * @param column where in the row
+   * Reports the current row as malformed.
+   *
+   * @param column the byte offset of the error within the row
    */
   private void malformed(int column, String problem) {
     handler.malformed(new MalformedRow(table, line, offset + column, problem));
   }
 
-  /** Fills the view from the cursor's line; null, or what is wrong at the cursor. */
+  /**
+   * Parses the current line into the reusable row. Returns null on success, or a description of the
+   * error at the cursor's position.
+   */
   private @org.jspecify.annotations.Nullable String parse() {
     row.clear();
     if (!cursor.word(SRC)) {

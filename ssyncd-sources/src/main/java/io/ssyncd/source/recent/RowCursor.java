@@ -3,12 +3,15 @@ package io.ssyncd.source.recent;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Moves over the bytes of one row. Each step says whether it found what it looked for. */
+/**
+ * A tokenizer for the bytes of one xt_recent row. Each parsing method reports whether it found the
+ * expected token.
+ */
 final class RowCursor {
   private byte[] bytes = new byte[0];
   private int end;
 
-  /** Where the cursor stands; after a failed step near what was wrong. */
+  /** The current byte index. After a parse failure, it is near the error. */
   int at;
 
   /** The number that {@link #number} read, unsigned. */
@@ -24,7 +27,7 @@ final class RowCursor {
     return at == end;
   }
 
-  /** Steps over exactly these bytes. */
+  /** Advances past the given bytes if they come next, and returns whether they did. */
   boolean word(byte[] word) {
     if (end - at < word.length
         || !Arrays.equals(bytes, at, at + word.length, word, 0, word.length)) {
@@ -52,7 +55,10 @@ final class RowCursor {
     return at > start;
   }
 
-  /** Reads an address up to the next space; null if it is none. */
+  /**
+   * Parses an IP address that extends to the next space. Returns null if the text is not a valid
+   * address.
+   */
   @Nullable RecentAddress address() {
     int space = at;
     boolean v6 = false;
@@ -81,7 +87,10 @@ final class RowCursor {
     return at < to && bytes[at++] == '.';
   }
 
-  /** Eight groups of four digits: the kernel's %pI6 shortens nothing. */
+  /**
+   * Parses eight groups of four hexadecimal digits. The kernel's %pI6 format never compresses an
+   * address.
+   */
   private @Nullable RecentAddress address6(int to) {
     if (to - at != RecentAddress.MAX_TEXT_BYTES) {
       return null;

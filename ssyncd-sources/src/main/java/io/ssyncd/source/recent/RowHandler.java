@@ -1,14 +1,14 @@
 package io.ssyncd.source.recent;
 
-/** Takes the rows of a table as they are read. */
+/** Receives the rows of an xt_recent table as they are parsed. */
 public interface RowHandler {
   /**
-   * A row.
+   * Called for each valid row.
    *
-   * @param row valid until this call returns: the next row reuses it
+   * @param row valid only during this call, because the parser reuses the object
    */
   void row(RowView row);
 
-  /** Something that is no row; the rows after it follow. */
+  /** Called for a line that cannot be parsed. Parsing continues with the next line. */
   void malformed(MalformedRow row);
 }

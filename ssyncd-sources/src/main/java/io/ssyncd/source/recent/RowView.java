@@ -2,11 +2,14 @@ package io.ssyncd.source.recent;
 
 import java.util.Arrays;
 
-/** The row that a parser has just read; the parser fills it anew for each. Not thread-safe. */
+/**
+ * A mutable view of the xt_recent row that was just parsed. The parser reuses it for each row. Not
+ * thread-safe.
+ */
 public final class RowView {
   /**
-   * The most stamps of a row: the kernel counts them in 16 bits (in 8 before Linux 6.11), and one
-   * more may be known by {@code last_seen} alone.
+   * The maximum number of timestamps per row. The kernel counts them in 16 bits (8 before Linux
+   * 6.11), and one more may appear only as {@code last_seen}.
    */
   static final int MAX_STAMPS = (1 << 16) + 1;
 
@@ -15,7 +18,10 @@ public final class RowView {
   int ttl;
   private long[] ring = new long[32];
 
-  /** The ring's stamps in order, and perhaps one more. */
+  /**
+   * The timestamps from the kernel's ring buffer, oldest first, followed by {@code last_seen} if
+   * that is newer.
+   */
   private long[] stamps = new long[ring.length + 1];
 
   private int count;
@@ -24,32 +30,32 @@ public final class RowView {
     this.width = width;
   }
 
-  /** Whose row it is. */
+  /** Returns the client's IP address. */
   public RecentAddress address() {
     return address;
   }
 
-  /** How many stamps there are, at least one. */
+  /** Returns the number of timestamps, which is at least one. */
   public int stamps() {
     return count;
   }
 
-  /** The oldest stamp in jiffies. */
+  /** Returns the oldest timestamp in jiffies. */
   public long oldest() {
     return stamps[0];
   }
 
-  /** The newest stamp in jiffies. */
+  /** Returns the newest timestamp in jiffies. */
   public long lastSeen() {
     return stamps[count - 1];
   }
 
-  /** Whether {@code row} says the very same. */
+  /** Returns whether {@code row} has the same address, TTL and timestamps. */
   public boolean matches(RecentRow row) {
     return ttl == row.ttl() && address.equals(row.address()) && row.hasStamps(stamps, count);
   }
 
-  /** A copy to keep. */
+  /** Returns an immutable copy that stays valid after the parser moves on. */
   public RecentRow toRow() {
     return new RecentRow(address, ttl, Arrays.copyOf(stamps, count));
   }
@@ -58,7 +64,10 @@ public final class RowView {
     count = 0;
   }
 
-  /** Appends a stamp as printed; false if there are too many. */
+  /**
+   * Appends a timestamp in the order in which the kernel printed it. Returns false if the row has
+   * too many timestamps.
+   */
   boolean add(long stamp) {
     if (count == MAX_STAMPS - 1) {
       return false;
@@ -71,11 +80,12 @@ public final class RowView {
   }
 
   /**
-   * Brings the stamps into order, oldest first. An index of 0 follows the last place of the largest
-   * ring, whose stamp the kernel does not print but as {@code last_seen}.
+   * Orders the timestamps from oldest to newest. If the index of a maximum-size ring buffer has
+   * wrapped to 0, the kernel prints the newest timestamp only as {@code last_seen}, so that value
+   * is appended.
    *
-   * @param index the place in the ring that is written next
-   * @param lastSeen the newest stamp, as the kernel says
+   * @param index the ring buffer slot that the kernel writes next
+   * @param lastSeen the newest timestamp according to the kernel
    */
   void order(int index, long lastSeen) {
     if (stamps.length <= ring.length) {
@@ -90,7 +100,10 @@ public final class RowView {
     }
   }
 
-  /** Does nothing to a sound ring; sorts what the old restore module left out of order. */
+  /**
+   * Sorts timestamps that the legacy restore kernel module left out of order. A normal ring buffer
+   * is already sorted.
+   */
   private void sort() {
     for (int i = 1; i < count; i++) {
       long stamp = stamps[i];

@@ -6,11 +6,14 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Learns jiffies from a table made for it: what is written there is stamped with the moment, and
- * can be read back. Not thread-safe.
+ * Reads the jiffies counter by adding a test entry to a dedicated xt_recent table and reading back
+ * the entry's timestamp. Not thread-safe.
  */
 final class ScratchTable implements JiffiesReader {
-  /** 192.0.2.1 is for documentation (RFC 5737): no packet comes from there. */
+  /**
+   * The address 192.0.2.1 is reserved for documentation (RFC 5737), so no real packet comes from
+   * it.
+   */
   private static final byte[] ADD = "+192.0.2.1\n".getBytes(StandardCharsets.US_ASCII);
 
   private static final RecentAddress ADDRESS = RecentAddress.ipv4(0xC000_0201L);
@@ -39,7 +42,8 @@ final class ScratchTable implements JiffiesReader {
     RecentTableParser parser = new RecentTableParser(table, width, lastSeen);
     files.read(table, parser::feed);
     parser.end();
-    // Not before the table was read: whoever else writes there may have stamped the row since.
+    // Take the time after the read, because another writer may have refreshed the test entry in the
+    // meantime.
     long after = System.nanoTime();
     Long jiffies = lastSeen.jiffies;
     if (jiffies == null) {
@@ -64,7 +68,7 @@ final class ScratchTable implements JiffiesReader {
 
     @Override
     public void malformed(MalformedRow row) {
-      // The caller says that the row is not there.
+      // Ignore malformed rows. The caller reports an error if the test entry is missing.
     }
   }
 }

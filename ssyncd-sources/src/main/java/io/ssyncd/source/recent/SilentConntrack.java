@@ -11,13 +11,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices that new clients come to the tables while the events that should announce them do not
- * come at all: the kernel tells of no packet that a rule drops, of none where no rule uses
- * conntrack, and of nothing where that is switched off. A table that nobody comes to shows nothing.
- * Not thread-safe.
+ * Warns if new clients appear in the xt_recent tables although conntrack never reports a flow. The
+ * kernel sends no events for dropped packets, if no rule uses conntrack, or if events are disabled.
+ * The check needs client traffic to detect anything. Not thread-safe.
  */
 final class SilentConntrack {
-  /** So many clients have to come, over so long a time: the first events may be on their way. */
+  /**
+   * The number of new clients that must appear, over at least {@link #NANOS}, before the warning is
+   * raised. The first conntrack events may still be in transit.
+   */
   static final int CLIENTS = 3;
 
   static final long NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -34,8 +36,10 @@ final class SilentConntrack {
   private long since;
 
   /**
-   * @param silent whether the tool listens, and has never heard of anybody
-   * @param onOff where the kernel says whether it tells of flows: 0 if not
+   * Creates the check.
+   *
+   * @param silent returns whether conntrack is running but has never reported a flow
+   * @param onOff the sysctl file that contains 0 if conntrack events are disabled
    */
   SilentConntrack(BooleanSupplier silent, SourceHealth health, Path onOff) {
     this.silent = silent;
@@ -43,7 +47,7 @@ final class SilentConntrack {
     this.onOff = onOff;
   }
 
-  /** The tables were looked at, and packets of so many new clients had come. */
+  /** Updates the warning after a polling round that found the given number of new clients. */
   void looked(int newClients, long now) {
     if (!silent.getAsBoolean()) {
       clients = 0;

@@ -8,9 +8,15 @@ import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Turns one look at a table into changes, and brings what is known of it up to date. */
+/**
+ * Publishes the changes that one scan of an xt_recent table found, and updates the table's row
+ * cache.
+ */
 final class TableChanges {
-  /** How many looks have to miss a row: one look at a long table is not one moment's state. */
+  /**
+   * A row counts as deleted only after this many consecutive scans have missed it, because a scan
+   * of a large table is not atomic.
+   */
   static final int LOOKS_TO_DELETE = 2;
 
   private final KernelTable table;
@@ -27,7 +33,7 @@ final class TableChanges {
     this.reporter = reporter;
   }
 
-  /** Reports that rows had been taken out of a table before it went. */
+  /** Publishes the deletion of rows that had disappeared before their table was destroyed. */
   static void delete(KernelTable table, List<RecentAddress> before, Reporter reporter) {
     for (RecentAddress address : before) {
       if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
@@ -36,23 +42,24 @@ final class TableChanges {
     }
   }
 
-  /** Whether the clock was asked, and told the time. */
+  /** Returns whether the jiffies clock was read successfully while this scan was processed. */
   boolean translated() {
     return moment != null;
   }
 
-  /** Of how many clients packets came that were not known. */
+  /** Returns the number of previously unknown rows that packets created. */
   int newClients() {
     return newClients;
   }
 
   /**
-   * Reports what is newer in the kernel than in the cluster.
+   * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether it is the first look since the node wrote the table: what was taken out of
-   *     the kernel since then is to leave the cluster, anything else that is missing is left alone
-   * @return whether anything was reported
-   * @throws IOException if stamps cannot be translated: nothing is known of the rest then
+   * @param first whether this is the poller's first scan of the table; rows removed from the kernel
+   *     since the leader's write are then deleted, and other missing entries are kept
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the remaining rows are then not
+   *     processed
    */
   boolean compare(boolean first) throws IOException, InterruptedException {
     boolean changed = false;
@@ -66,7 +73,8 @@ final class TableChanges {
       RecentKey key = new RecentKey(table.name(), row.address().toBytes());
       SessionRecord held = reporter.table().get(key);
       if (row.ttl() == 0 && held instanceof RecentEntry entry && !same) {
-        // No packet made it: an earlier life of this node wrote it, or an operator.
+        // A TTL of 0 means that no packet created the row. An earlier run of this daemon or an
+        // operator wrote it.
         know(row).own(entry);
         continue;
       }
@@ -91,7 +99,10 @@ final class TableChanges {
     return changed;
   }
 
-  /** The row was left here when its entry went, while another member led. */
+  /**
+   * Returns whether the row is a leftover of an entry that was deleted from the replicated state
+   * while another member was leader.
+   */
   private boolean isOutOfDate(RecentEntry entry) throws IOException, InterruptedException {
     long droppedMs =
         Math.max(
@@ -102,7 +113,12 @@ final class TableChanges {
 
   private boolean missing(List<KnownRow> absent) {
     if (table.isTruth()) {
-      absent.forEach(gone -> gone.missed = 0); // what an earlier session said may not have arrived
+      absent.forEach(
+          gone ->
+              gone.missed =
+                  0); // Restart the count, because deletions that an earlier poller published may
+                      // not have been
+      // committed.
       return vanished(absent);
     }
     absent.forEach(gone -> table.rows.remove(gone.row.address()));
@@ -110,10 +126,10 @@ final class TableChanges {
   }
 
   /**
-   * Reports what changed since the last look.
+   * Publishes the changes since the previous scan.
    *
-   * @return whether anything was reported
-   * @throws IOException if stamps cannot be translated: the next look finds the changes again
+   * @return whether any change was found
+   * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
    */
   boolean report() throws IOException, InterruptedException {
     List<KnownRow> absent = reading.whole() ? reading.absent() : List.of();
@@ -134,10 +150,10 @@ final class TableChanges {
   }
 
   /**
-   * Reports the rows that packets created or refreshed, in standby mode.
+   * Publishes the rows that packets created or refreshed on a standby.
    *
-   * @return whether anything was reported
-   * @throws IOException if stamps cannot be translated
+   * @return whether anything was published
+   * @throws IOException if timestamps cannot be converted
    */
   boolean reportPackets() throws IOException, InterruptedException {
     if (reading.whole() && !table.isTruth()) {
@@ -146,7 +162,7 @@ final class TableChanges {
     boolean changed = false;
     for (RecentRow row : reading.news()) {
       KnownRow known = table.rows.get(row.address());
-      // A row that was only ever written has a TTL of 0.
+      // A row that no packet has ever touched has a TTL of 0.
       if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
         continue;
       }
@@ -163,8 +179,8 @@ final class TableChanges {
   }
 
   /**
-   * Somebody took them out of the table, or a rule did, or newer ones. They are known until the
-   * cluster has let go of them, so that no write meanwhile takes them for missing.
+   * Publishes the deletion of rows that an operator, a rule or table overflow removed. The rows
+   * stay cached until the deletion is committed, so that a concurrent write does not restore them.
    */
   private boolean vanished(List<KnownRow> absent) {
     boolean changed = false;
@@ -201,7 +217,10 @@ final class TableChanges {
     return known;
   }
 
-  /** By more than translating back and forth explains. */
+  /**
+   * Returns whether the local entry is newer than the replicated one by more than the rounding
+   * error of the jiffies conversion.
+   */
   private boolean newer(RecentEntry here, RecentEntry there)
       throws IOException, InterruptedException {
     return here.lastSeenMs() > there.lastSeenMs() + now().tickMs() + 1;

@@ -5,74 +5,79 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/** Where the kernel shows its tables: a folder with a file for each. Thread-safe. */
+/** Access to the kernel's xt_recent directory, which has one file per table. Thread-safe. */
 public interface TableFiles {
-  /** The most tables that are looked at. */
+  /** The maximum number of tables that are listed. */
   int MAX_TABLES = 4096;
 
   /**
-   * The names of all tables, in order; at most {@value #MAX_TABLES}.
+   * Returns the sorted names of at most {@value #MAX_TABLES} tables.
    *
-   * @throws IOException if there is no such folder: xt_recent is not loaded
+   * @throws IOException if the directory does not exist, which means that xt_recent is not loaded
    */
   List<String> names() throws IOException;
 
   /**
-   * Reads a table from begin to end. The kernel hands out pieces of 4 KB and lets go of its lock in
-   * between: of a longer table a row may be missing, or come twice, when others come and go.
+   * Reads an entire table. The kernel returns 4 KB chunks and releases its lock between them, so
+   * concurrent changes to a larger table can cause a row to be skipped or repeated.
    *
-   * @throws java.nio.file.NoSuchFileException if no rule names the table
+   * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
   void read(String table, Piece to) throws IOException;
 
   /**
-   * Whether a table has no row; reads one at most.
+   * Returns whether a table is empty, reading at most one row.
    *
-   * @throws java.nio.file.NoSuchFileException if no rule names the table
+   * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
   boolean isEmpty(String table) throws IOException;
 
   /**
-   * Opens a table for commands.
+   * Opens a table's file for writing xt_recent commands.
    *
-   * @throws java.nio.file.NoSuchFileException if no rule names the table
+   * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
   Commands open(String table) throws IOException;
 
   /**
-   * Keeps an eye on a table, to tell it from another one that is made in its place. Without that
-   * every table of its name counts as the same.
+   * Opens a handle that detects when the table is destroyed, even if another table of the same name
+   * replaces it. The default implementation never detects this.
    *
-   * @throws java.nio.file.NoSuchFileException if no rule names the table
+   * @throws java.nio.file.NoSuchFileException if no iptables rule uses the table
    */
   default Sight sight(String table) throws IOException {
     return () -> true;
   }
 
-  /** A table that somebody has an eye on. Not thread-safe. */
+  /**
+   * A handle on one instance of a kernel table, used to detect its destruction. Not thread-safe.
+   */
   @FunctionalInterface
   interface Sight extends Closeable {
-    /** Whether the table is still there; another one of its name is not it. Never blocks. */
+    /**
+     * Returns whether the original table still exists. A re-created table of the same name does not
+     * count. Never blocks.
+     */
     boolean isThere();
 
     @Override
     default void close() throws IOException {}
   }
 
-  /** Takes a piece of a table's text. */
+  /** Receives a table's text in chunks. */
   @FunctionalInterface
   interface Piece {
-    /** The bytes are reused after the call. */
+    /** Processes one chunk. The array is reused after the call returns. */
     void take(byte[] bytes, int from, int count);
   }
 
-  /** A table that is open for commands. Not thread-safe. */
+  /** A table file that is open for writing xt_recent commands. Not thread-safe. */
   interface Commands extends Closeable {
     /**
-     * Hands the kernel one write, at position 0: it refuses any other.
+     * Performs one write at file position 0, because the kernel rejects any other position.
      *
-     * @return how many bytes it took; the buffer's position has moved by as many
-     * @throws IOException if it refused the first command of the buffer
+     * @return the number of bytes accepted; the buffer's position advances by that number
+     * @throws IOException if the kernel rejected the first command in the buffer
      */
     int write(ByteBuffer commands) throws IOException;
   }

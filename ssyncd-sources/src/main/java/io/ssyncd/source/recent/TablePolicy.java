@@ -4,16 +4,19 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * What an operator says of some tables, because their rules cannot be asked: it matters where the
- * kernel keeps no ages that are written to it.
+ * Operator-supplied settings for xt_recent tables, needed because ssyncd cannot query their
+ * iptables rules. They matter on kernels that cannot restore an entry's timestamps.
  *
  * @param tables a glob of table names
- * @param persistence how long an entry counts: the {@code --seconds} of the rules that look it up;
- *     empty if not known
- * @param hits how often an entry is written on a stock kernel
+ * @param persistence the lifetime of an entry, which is the {@code --seconds} value of the rules;
+ *     empty if unknown
+ * @param hits how many hits are written per entry on an unpatched kernel
  */
 public record TablePolicy(String tables, Optional<Duration> persistence, Hits hits) {
-  /** What holds for a table that no policy names: an unknown persistence, presence alone. */
+  /**
+   * The policy for tables without a configured one: the lifetime is unknown, and one hit is written
+   * per entry.
+   */
   public static final TablePolicy NONE = new TablePolicy("*", Optional.empty(), Hits.PRESENCE);
 
   public TablePolicy {
@@ -24,11 +27,14 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
     }
   }
 
-  /** How many hits a stock kernel is given. */
+  /** How many hits are written per entry on a kernel that cannot restore timestamps. */
   public enum Hits {
-    /** One, whatever the entry had: nobody is blocked for hits that were days apart. */
+    /**
+     * Writes a single hit, so that a rate-limit rule does not block a client for hits that were
+     * really days apart.
+     */
     PRESENCE,
-    /** As many as the entry had, all of them stamped now. */
+    /** Writes as many hits as the entry had, all with the current time. */
     REPLAY
   }
 }

@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Which tables are there, and which are missing. Losing a table loses nothing in the cluster: it
- * exists as long as a rule names it, and rules come and go. Of one session; not thread-safe.
+ * Tracks which xt_recent tables exist on this host, and warns about missing ones. A table exists
+ * only while an iptables rule uses it, so its entries stay in the replicated state when it
+ * disappears. Each poller has its own instance; not thread-safe.
  */
 final class TablePresence {
   private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -37,17 +38,20 @@ final class TablePresence {
     this.reporter = reporter;
   }
 
-  /** The tables that were there at the last look, in order. */
+  /** Returns the sorted names of the tables that existed at the last listing. */
   Set<String> present() {
     return present;
   }
 
-  /** A table was not found: the next look is a true one. */
+  /** Forces the next refresh to list the directory again. Called when a table was not found. */
   void missed() {
     stale = true;
   }
 
-  /** Looks which tables there are, once in an interval; whether there was a change. */
+  /**
+   * Lists the tables, at most once per scan interval unless invalidated. Returns whether the set of
+   * tables changed.
+   */
   boolean look(long now) {
     if (!stale && now - listedAt < tables.config().interval().toNanos()) {
       return false;
@@ -68,7 +72,7 @@ final class TablePresence {
     return changed;
   }
 
-  /** Whether a table has come, since the last call, of which the cluster holds entries. */
+  /** Returns whether a table that has replicated entries has appeared since the previous call. */
   boolean cameBack() {
     boolean came = cameBack;
     cameBack = false;
@@ -96,7 +100,10 @@ final class TablePresence {
     }
   }
 
-  /** Whether this host keeps all that the cluster has of tables, but not in tables. */
+  /**
+   * Returns whether this host stores the entries of all replicated xt_recent tables elsewhere, such
+   * as in nftables maps.
+   */
   private boolean areElsewhere() {
     List<String> held =
         reporter.table().counts().keySet().stream()

@@ -8,7 +8,10 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One look at a table, held against what is known of it. Needs the table's lock. */
+/**
+ * Compares the rows from one scan of an xt_recent table with the cached rows. The caller must hold
+ * the table's lock.
+ */
 final class TableReading implements RowHandler {
   private static final String HITS = WarningCatalogue.TABLE_HITS.code();
   private static final Logger log = LoggerFactory.getLogger(TableReading.class);
@@ -22,7 +25,9 @@ final class TableReading implements RowHandler {
   private int malformed;
 
   /**
-   * @param everything keep the rows that are as known as well
+   * Starts a scan.
+   *
+   * @param everything whether to collect unchanged rows as well
    */
   TableReading(KernelTable table, boolean everything) {
     this.table = table;
@@ -35,7 +40,7 @@ final class TableReading implements RowHandler {
     longest = Math.max(longest, row.stamps());
     KnownRow known = table.rows.get(row.address());
     if (known != null && known.missed >= TableChanges.LOOKS_TO_DELETE) {
-      // It was reported as gone, and has come anew.
+      // The row's deletion was already published, so treat the row as new.
       table.rows.remove(row.address());
       known = null;
     }
@@ -56,12 +61,12 @@ final class TableReading implements RowHandler {
     malformed++;
   }
 
-  /** The rows that are not as known; all rows if everything was asked for. */
+  /** Returns the new and changed rows, or all rows if unchanged ones were requested too. */
   List<RecentRow> news() {
     return news;
   }
 
-  /** Warns of entries with more hits than the cluster keeps. */
+  /** Warns if an entry has more hits than can be replicated, and clears the warning otherwise. */
   void tellHits(SourceHealth health) {
     int most = RecentEntry.MAX_STAMPS;
     if (longest <= most) {
@@ -78,12 +83,14 @@ final class TableReading implements RowHandler {
     }
   }
 
-  /** Whether every row could be read: only then means absence anything. */
+  /**
+   * Returns whether every row could be parsed. Only then does a missing row indicate a deletion.
+   */
   boolean whole() {
     return malformed == 0;
   }
 
-  /** The known rows that did not show. */
+  /** Returns the cached rows that this scan did not find. */
   List<KnownRow> absent() {
     if (seen >= table.rows.size()) {
       return List.of();

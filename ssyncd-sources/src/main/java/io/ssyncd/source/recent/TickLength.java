@@ -3,18 +3,29 @@ package io.ssyncd.source.recent;
 import java.io.IOException;
 import java.util.OptionalLong;
 
-/** How long a jiffy is: found from readings, and snapped to what Linux can be built with. */
+/**
+ * Determines the length of a jiffy in nanoseconds from counter readings, rounded to a tick rate
+ * that Linux supports.
+ */
 final class TickLength {
-  /** Ticks a second (kernel/Kconfig.hz). */
+  /** The tick rates that Linux supports, in ticks per second (kernel/Kconfig.hz). */
   static final int[] HZ = {100, 250, 300, 1000};
 
-  /** Far enough apart that 250 and 300 differ by 15 ticks. */
+  /**
+   * The minimum time between two readings. Over this time, 250 Hz and 300 Hz differ by 15 ticks.
+   */
   static final long APART_NANOS = 300_000_000;
 
-  /** Jiffies go from 300 seconds before 2^32 on (INITIAL_JIFFIES in linux/jiffies.h). */
+  /**
+   * At boot, the jiffies counter starts 300 seconds before the value 2^32 (INITIAL_JIFFIES in
+   * linux/jiffies.h).
+   */
   private static final double WRAP_SECONDS = 300;
 
-  /** The nominal begin was seen to be off by 0.25 s, which matters near the wrap. */
+  /**
+   * Uptime gives no reliable estimate this close to the time when the counter passes 2^32, because
+   * the counter's start was seen to be off by 0.25 s.
+   */
   private static final double NEAR_WRAP_SECONDS = 30;
 
   private static final double TOLERANCE = 0.02;
@@ -22,8 +33,8 @@ final class TickLength {
   private TickLength() {}
 
   /**
-   * At once, from what has passed since boot; empty where that does not tell: near the wrap, on a
-   * kernel of 32 bits, or when the kernel's clock is not the one that was read.
+   * Estimates the tick length from a single reading and the uptime. Returns empty on a 32-bit
+   * kernel, when the counter is near 2^32, or if the result matches no known tick rate.
    */
   static OptionalLong sinceBoot(JiffiesReader.Reading reading, JiffiesWidth width) {
     double seconds = reading.nanos() / 1e9 - WRAP_SECONDS;
@@ -34,9 +45,9 @@ final class TickLength {
   }
 
   /**
-   * From two readings, at least {@link #APART_NANOS} apart.
+   * Computes the tick length from two readings that are at least {@link #APART_NANOS} apart.
    *
-   * @throws IOException if they fit none of the lengths that Linux knows
+   * @throws IOException if the result matches no tick rate that Linux supports
    */
   static long between(JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
       throws IOException {

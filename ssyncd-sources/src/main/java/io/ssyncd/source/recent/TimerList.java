@@ -10,18 +10,21 @@ import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads jiffies from {@code /proc/timer_list}: its head says {@code now at N nsecs}, and each
- * processor's part ends with {@code jiffies: J} (kernel/time/timer_list.c). The file is root's
- * alone, and masked in many containers. Not thread-safe.
+ * Reads the jiffies counter from {@code /proc/timer_list}. The header contains {@code now at N
+ * nsecs}, and each CPU's section ends with {@code jiffies: J} (kernel/time/timer_list.c). Only root
+ * can read the file, and many containers mask it. Not thread-safe.
  */
 final class TimerList implements JiffiesReader {
-  /** The first processor's part lists its timers; more text than this is no such list. */
+  /**
+   * The maximum number of bytes to search for the jiffies value, which follows the first CPU's
+   * timers.
+   */
   static final int MAX_BYTES = 8 * 1024 * 1024;
 
   /**
-   * The first read is for so few bytes. The kernel prints a processor's part as a whole, so it
-   * holds the counter already when the part's begin is handed out; a read for more would end only
-   * when much else was printed, which takes 15 ms in an emulated machine.
+   * The first read is kept small. The kernel formats a CPU's entire section at once, so the jiffies
+   * value is already captured when this read returns. A larger read would format further sections,
+   * which takes 15 ms in an emulated machine.
    */
   static final int FIRST_BYTES = 256;
 
@@ -35,7 +38,10 @@ final class TimerList implements JiffiesReader {
   private final StringBuilder line = new StringBuilder(LONGEST_LINE);
   private @Nullable Long now;
 
-  /** The begin of the first processor's part was seen. */
+  /**
+   * Whether the first CPU's section has started, which means that the kernel has already captured
+   * the jiffies value.
+   */
   private boolean printed;
 
   private @Nullable Long jiffies;
@@ -56,7 +62,7 @@ final class TimerList implements JiffiesReader {
     }
   }
 
-  /** Reads the list from its begin. */
+  /** Parses timer_list text from the start of the channel. */
   Reading read(ReadableByteChannel list) throws IOException {
     now = null;
     printed = false;
@@ -66,7 +72,7 @@ final class TimerList implements JiffiesReader {
     long after = 0;
     buffer.clear().limit(FIRST_BYTES);
     while (jiffies == null && total < MAX_BYTES && list.read(buffer) > 0) {
-      // Before the piece is looked through: that takes long in such a machine as well.
+      // Take the time before parsing the chunk, because parsing is slow in an emulated machine.
       long read = System.nanoTime();
       boolean before = printed;
       total += buffer.position();
@@ -86,8 +92,8 @@ final class TimerList implements JiffiesReader {
               + total
               + " bytes");
     }
-    // Not "now at": who is kept waiting while the list is printed would hold jiffies that are much
-    // later. At this moment they had been read.
+    // Do not use the file's "now at" time. If this thread is descheduled while the kernel formats
+    // the list, the jiffies value is much later than that time.
     return new Reading(after, count);
   }
 

@@ -9,22 +9,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the kernel says of its module xt_recent.
+ * The version and parameters of the loaded xt_recent kernel module.
  *
- * @param version its version; empty for the kernel's own module, which has none
- * @param sourceVersion tells one build of the module from another where the kernel says; else empty
- * @param entriesPerTable how many entries a table holds; more push the oldest out, silently
- * @param stampsPerEntry how many stamps an entry holds at least: there is room for the next power
- *     of two. Empty where the rules decide, each table by its largest hit count, 32 without one
+ * @param version the module's version; empty for the stock module, which has none
+ * @param sourceVersion identifies the module's build; empty if the kernel does not provide it
+ * @param entriesPerTable the capacity of a table; further entries silently evict the oldest
+ * @param stampsPerEntry the minimum number of timestamps per entry, which the kernel rounds up to a
+ *     power of two; empty if each table is sized by the largest hit count of its rules, or 32
+ *     without one
  */
 public record XtRecentModule(
     String version, String sourceVersion, OptionalInt entriesPerTable, OptionalInt stampsPerEntry) {
-  /** The version of a module that knows the restore command of this project's kmodule. */
+  /**
+   * The version string of ssyncd's patched xt_recent module, which supports the restore command.
+   */
   public static final String RESTORE_VERSION = "ssyncd-restore-1";
 
   private static final Logger log = LoggerFactory.getLogger(XtRecentModule.class);
 
-  /** Reads what {@code directory} says, which is {@code /sys/module/xt_recent}. */
+  /**
+   * Reads the module's information from {@code directory}, normally {@code /sys/module/xt_recent}.
+   */
   static XtRecentModule read(Path directory) {
     OptionalInt stamps = number(directory.resolve("parameters/ip_pkt_list_tot"));
     return new XtRecentModule(
@@ -34,12 +39,17 @@ public record XtRecentModule(
         stamps.orElse(0) == 0 ? OptionalInt.empty() : stamps);
   }
 
-  /** How many entries a table holds, as far as is known. */
+  /**
+   * Returns the maximum number of entries per table, or {@link Integer#MAX_VALUE} if it is unknown.
+   */
   public int room() {
     return entriesPerTable.orElse(Integer.MAX_VALUE);
   }
 
-  /** Whether it knows the restore command of this project. */
+  /**
+   * Returns whether the module is ssyncd's patched version, which can restore an entry's
+   * timestamps.
+   */
   public boolean restores() {
     return version.equals(RESTORE_VERSION);
   }

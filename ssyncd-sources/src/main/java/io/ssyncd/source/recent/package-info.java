@@ -1,9 +1,10 @@
 /**
- * xt_recent: the format of its tables, the jiffies clock, the source that ingests from them, and
- * the events that tell it of new clients.
+ * Ingests entries from the kernel's xt_recent tables. The package contains the table parser, the
+ * jiffies clock, the poller, and the conntrack listener that signals new clients. Start with {@link
+ * RecentSource}.
  *
  * <p>Jiffies are compared raw to detect changes, because converting them to wall-clock time jitters
- * by one tick. If {@code recent.proc-dir} belongs to another network namespace, conntrack hints
+ * by one tick. If {@code recent.proc-dir} belongs to another network namespace, conntrack events
  * describe the wrong flows; this costs only extra polls within the CPU budget.
  *
  * <p>When {@code conntrack} reports a new flow, the daemon polls only the tables that take at most

@@ -80,7 +80,7 @@ final class Balancer implements AutoCloseable {
     return directory.resolve("pound/ssync_" + Farms.NAME + ".socket");
   }
 
-  /** The equivalent of /run/ssyncd, which holds the track file. */
+  /** Returns this balancer's equivalent of /run/ssyncd, which holds keepalived's track file. */
   Disk runDirectory() {
     return runDirectory;
   }
@@ -114,7 +114,10 @@ final class Balancer implements AutoCloseable {
     network.connected(namespace, up);
   }
 
-  /** Takes the link down and up three times, for the given time each. */
+  /**
+   * Takes the network link down and up three times. Each down or up phase lasts for the given
+   * duration.
+   */
   void flapLink(Duration each) throws IOException, InterruptedException {
     for (int i = 0; i < 3; i++) {
       if (i > 0) {
@@ -141,16 +144,20 @@ final class Balancer implements AutoCloseable {
     }
   }
 
-  /** Ends keepalived with SIGTERM, so it releases the VIP. */
+  /** Stops keepalived with SIGTERM, so that it releases the VIP. */
   void stopKeepalived() {
     if (keepalivedRuns) {
-      keepalivedProcesses().forEach(Signals::resume); // systemd also sends SIGCONT.
+      keepalivedProcesses()
+          .forEach(
+              Signals
+                  ::resume); // Send SIGCONT as systemd does, so that a suspended keepalived can
+                             // handle SIGTERM.
       keepalived.stop();
       keepalivedRuns = false;
     }
   }
 
-  /** Ends keepalived with SIGKILL, so the VIP stays on the interface. */
+  /** Kills keepalived with SIGKILL, so that the VIP stays on the interface. */
   void killKeepalived() {
     keepalived.close();
     keepalivedRuns = false;
@@ -168,7 +175,10 @@ final class Balancer implements AutoCloseable {
     }
   }
 
-  /** Cuts the power. Only the data disk and the configuration files survive. */
+  /**
+   * Simulates a power failure of the balancer. Only the data disk and the configuration files
+   * survive.
+   */
   void powerOff() throws IOException, InterruptedException {
     setLink(false);
     killProcesses();

@@ -13,7 +13,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The ssyncd of one balancer. Every operation is harmless in any state. Used by one thread. */
+/**
+ * Controls the ssyncd process of one balancer. Every method may be called whether or not the
+ * process is running. Not thread-safe.
+ */
 final class Daemon {
   private final Testbed.Setup setup;
   private final Host host;
@@ -33,9 +36,10 @@ final class Daemon {
   }
 
   /**
-   * Writes the configuration for the next start. Settings that it does not name keep their default.
+   * Writes the configuration file for the daemon's next start. Settings that the file omits keep
+   * their defaults.
    *
-   * @param overrides settings inside the {@code ssyncd} section
+   * @param overrides additional settings for the {@code ssyncd} section
    */
   void configure(String overrides) throws IOException {
     Files.writeString(
@@ -92,7 +96,7 @@ final class Daemon {
     return alias.name();
   }
 
-  /** Empty if the daemon is not running. */
+  /** Returns the daemon's process, or empty if the daemon is not running. */
   Optional<ProcessHandle> process() {
     return Optional.ofNullable(process)
         .filter(DaemonProcess::alive)
@@ -134,7 +138,8 @@ final class Daemon {
 
   void kill() {
     if (process != null) {
-      // systemd would end these too. An idle conntrack would keep the network namespace alive.
+      // Kill the child processes too, as systemd would. A leftover conntrack process would keep the
+      // network namespace alive.
       List<ProcessHandle> children =
           process().map(running -> running.descendants().toList()).orElse(List.of());
       process.close();
@@ -144,10 +149,11 @@ final class Daemon {
   }
 
   /**
-   * Runs an operator's command and waits for its result.
+   * Sends a command to the daemon's control socket and waits for the result.
    *
-   * @param argument the word after the verb, such as {@code master}; empty if there is none
-   * @return why the command failed; empty if it exited 0
+   * @param argument the command's argument, such as {@code master} in {@code switch master}; empty
+   *     if there is none
+   * @return the reason why the command failed; empty if it exited with 0
    */
   Optional<String> command(String verb, String argument) {
     ObjectNode request = ControlCall.request(verb);

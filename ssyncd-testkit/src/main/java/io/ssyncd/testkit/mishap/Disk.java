@@ -28,7 +28,10 @@ final class Disk implements AutoCloseable {
     return path;
   }
 
-  /** Leaves no free block. Shrinking the file system first saves writing its whole size. */
+  /**
+   * Fills the file system completely. The file system is shrunk first, so that little data has to
+   * be written.
+   */
   void fill() throws IOException, InterruptedException {
     FileStore store = Files.getFileStore(path);
     // The resize fails if the daemon has allocated more in the meantime.

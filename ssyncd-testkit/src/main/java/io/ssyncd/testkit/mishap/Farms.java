@@ -10,7 +10,10 @@ import java.nio.file.Files;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** The addresses and the configuration of the three farms, which all balancers share. */
+/**
+ * The addresses and configuration of the drill's three farms (Pound, nftables and xt_recent), which
+ * are the same on all balancers.
+ */
 final class Farms {
   static final String VIP = KeepalivedExample.VIP;
 
@@ -27,7 +30,10 @@ final class Farms {
   /** The path of the Pound service whose clients the drill tracks. */
   static final String TRACKED_PATH = "/web/";
 
-  /** The path of the Pound service for bulk load. Its short TTL keeps the table from growing. */
+  /**
+   * The URL path of the Pound service for bulk load. Its short session TTL bounds the number of
+   * sessions.
+   */
   static final String BULK_PATH = "/bulk/";
 
   /** The paths in the order of the services in pound.cfg. */
@@ -35,7 +41,10 @@ final class Farms {
 
   static final int BULK_TTL_SECONDS = 60;
 
-  /** The lifetime of tracked sessions. It equals that in the nftables example. */
+  /**
+   * The TTL of the sessions of tracked clients. It equals the timeout in the example file
+   * nftables-farm.nft.
+   */
   static final int TTL_SECONDS = 600;
 
   /** The xt_recent tables, in the order of {@link #BACKENDS}. */
@@ -44,7 +53,10 @@ final class Farms {
 
   private Farms() {}
 
-  /** The address of a client. It repeats after four million clients, long after its TTL. */
+  /**
+   * Returns the IP address of the client with this number. Addresses repeat after four million
+   * clients, long after the earlier session has expired.
+   */
   static String clientAddress(int number) {
     return "10.%d.%d.%d".formatted(64 + number / 62_500 % 64, number / 250 % 250, 1 + number % 250);
   }
@@ -54,8 +66,8 @@ final class Farms {
   }
 
   /**
-   * Pound's farm whose tracked service has other backends, or with the same backends in another
-   * order.
+   * Returns the Pound farm configuration in which the service for tracked clients uses the given
+   * backends, in the given order.
    */
   static Farm pound(List<String> addresses) {
     List<Farm.Backend> backends =

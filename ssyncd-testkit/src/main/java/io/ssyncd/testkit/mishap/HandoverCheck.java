@@ -54,8 +54,8 @@ final class HandoverCheck {
     round.keep("after the handover", testbed.statuses());
     long servingAt = System.nanoTime();
     handover.undo(leader);
-    // The start of a JVM is not part of the handover. Recovery reports a daemon that never
-    // responds.
+    // Wait for the former leader's JVM to start, so that its startup does not count as recovery
+    // time. The recovery check below reports a daemon that never responds.
     boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.of(leader).error() == null);
     Optional<Duration> recovery = new Recovery(testbed).await(MishapCheck.RECOVERY_LIMIT, round);
     TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.since(servingAt)).toNanos());
@@ -126,7 +126,7 @@ final class HandoverCheck {
     }
   }
 
-  /** The totals of all rounds. */
+  /** Returns a report with the totals of all rounds. */
   String summary() {
     return """
     %s, %d rounds:

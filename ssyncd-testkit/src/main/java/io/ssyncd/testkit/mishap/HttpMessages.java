@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The part of HTTP that the drill's clients and servers use. */
+/** Builds and parses the minimal HTTP messages that the drill's clients and servers exchange. */
 final class HttpMessages {
   /** The name of the session cookie. */
   static final String COOKIE = "sid";
@@ -38,7 +38,9 @@ final class HttpMessages {
         .getBytes(StandardCharsets.US_ASCII);
   }
 
-  /** A response whose body is one line, or status 503 if there is no body. */
+  /**
+   * Returns a 200 response with the given one-line body, or a 503 response if the body is absent.
+   */
   static byte[] response(String version, Optional<String> body) {
     String status = body.isPresent() ? " 200 OK" : " 503 Service Unavailable";
     String line = body.orElse("") + "\n";

@@ -11,8 +11,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Adapts a distribution's {@code vip-follows-leader.conf} to one balancer. It changes names,
- * addresses and paths, and the values that the example's comments prescribe for each gate.
+ * Adapts a distribution's example {@code vip-follows-leader.conf} to one balancer. It changes
+ * names, addresses and paths, and the values that the example prescribes for each setting of {@code
+ * promotion.gate}.
  */
 final class KeepalivedConfig {
   private static final Pattern SCRIPT = Pattern.compile("/etc/keepalived/([\\w-]+)");

@@ -4,20 +4,20 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /**
- * One kind of ordinary mishap. Another mishap or a reboot may affect the same balancer between
- * {@code apply} and {@code undo}, so both must work in any state.
+ * One kind of fault or operator error that the drill injects. Another fault or a reboot may affect
+ * the same balancer between {@code apply} and {@code undo}, so both must work in any state.
  *
- * @param lasting whether the cluster stays impaired until the undo; the check by conditions then
- *     waits for the members to notice it
+ * @param lasting whether the cluster stays impaired until the fault is undone; in CI mode the drill
+ *     then waits for the members to detect the fault
  */
 record Mishap(String name, boolean lasting, Action apply, Action undo) {
-  /** A change to the testbed. */
+  /** Injects a fault into the testbed, or undoes one. */
   interface Action {
     void run(Target target) throws IOException, InterruptedException;
   }
 
   /**
-   * The place of a mishap.
+   * The balancer on which a fault is injected, with its context.
    *
    * @param peer the other end of a fault between two members: the leader, or the first standby if
    *     {@code balancer} is the leader
@@ -36,18 +36,18 @@ record Mishap(String name, boolean lasting, Action apply, Action undo) {
       balancer.shell(script);
     }
 
-    /** Runs an operator's command. The daemon may refuse it. */
+    /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
     void command(String verb, String argument) {
       daemon().command(verb, argument).ifPresent(notes);
     }
   }
 
-  /** A mishap that lasts until it is undone. */
+  /** Creates a fault that lasts until it is undone. */
   static Mishap lasting(String name, Action apply, Action undo) {
     return new Mishap(name, true, apply, undo);
   }
 
-  /** A mishap from which the cluster should recover by itself. */
+  /** Creates a fault from which the cluster should recover automatically. */
   static Mishap passing(String name, Action apply) {
     return new Mishap(name, false, apply, target -> {});
   }

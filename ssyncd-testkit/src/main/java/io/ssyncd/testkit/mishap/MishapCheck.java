@@ -8,17 +8,19 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Applies mishaps and checks the promise of {@code status}.
+ * Injects faults and checks the guarantees of {@code status}.
  *
  * <ol>
- *   <li>If any member exits 0 five seconds after the mishaps, clients are served. Cutting the
- *       leader's power then moves no established client and interrupts service for at most 3 s.
- *   <li>Every member exits 0 within 90 s after the mishaps are undone and the advice is followed.
+ *   <li>If {@code status} exits with 0 on any member five seconds after the faults, clients are
+ *       served. Cutting the leader's power then moves no established client to another backend and
+ *       interrupts service for at most 3 s.
+ *   <li>{@code status} exits with 0 on every member within 90 s after the faults are undone and the
+ *       advice in its warnings is followed.
  * </ol>
  *
- * <p>A client is established one second after it reached its backend. On a shared CI host these
- * times prove nothing, so the check by conditions waits for each outcome instead. It counts only
- * clients that had their backend before the mishaps.
+ * <p>A client is established one second after it reached its backend. These time limits are
+ * unreliable on a shared CI host, so CI mode waits for each outcome instead, and counts only
+ * clients that had their backend before the faults.
  */
 final class MishapCheck {
   static final Duration ESTABLISHED_AFTER = Duration.ofSeconds(1);
@@ -28,7 +30,9 @@ final class MishapCheck {
   private static final Duration MAX_INTERRUPTION = Duration.ofSeconds(3);
   private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(15);
 
-  /** The limit of each wait in the check by conditions. Only a fault should reach it. */
+  /**
+   * The timeout of each wait in CI mode. It is so long that only a product defect should exceed it.
+   */
   private static final Duration CONDITION_LIMIT = Duration.ofMinutes(2);
 
   private static final Duration PASSING_LIMIT = Duration.ofSeconds(30);
@@ -75,15 +79,17 @@ final class MishapCheck {
   }
 
   /**
-   * Waits until no member exits 0, or until a passing mishap is over. If a wait reaches its limit,
-   * {@link #checkPromise} decides whether the exit codes are justified.
+   * Waits until no member reports a healthy cluster, or until the cluster has recovered from a
+   * transient fault. After a timeout, {@link #checkPromise} decides whether the reported status is
+   * justified.
    */
   private static void awaitVerdict(Scenario scenario, Testbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::healthy);
     Wait.Condition over =
         () -> !scenario.lasting() && anyHealthy.holds() && testbed.traffic().requestAll().isEmpty();
-    // Without this wait, a slow host would skip the failover after most passing mishaps.
+    // Give a transient fault time to clear. Otherwise a slow host would still be unhealthy, and the
+    // failover check would be skipped.
     if (scenario.lasting() || !Wait.until(PASSING_LIMIT, over)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || over.holds());
     }
@@ -95,7 +101,10 @@ final class MishapCheck {
         testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::note);
   }
 
-  /** Returns the balancer whose power was cut, if the check got that far. */
+  /**
+   * If any member reports a healthy cluster, checks that clients are served and that they survive a
+   * power failure of the leader. Returns the balancer that was powered off, if any.
+   */
   private Optional<Balancer> checkPromise(Testbed testbed, Round round)
       throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
@@ -122,7 +131,10 @@ final class MishapCheck {
     return killed;
   }
 
-  /** Returns as soon as one member exits 0, so a hung member does not postpone the check. */
+  /**
+   * Returns the first healthy status as soon as it arrives, so that a hung member does not delay
+   * the check. Returns empty if no member is healthy.
+   */
   private static Optional<Status> firstHealthy(List<CompletableFuture<Status>> responses) {
     CompletableFuture<Optional<Status>> first = new CompletableFuture<>();
     CompletableFuture<?>[] seen =
@@ -185,7 +197,7 @@ final class MishapCheck {
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }
 
-  /** The totals of all rounds. */
+  /** Returns a report with the totals of all rounds. */
   String summary() {
     return ("The leader was killed in %d rounds, with a longest interruption of %s. The longest"
             + " recovery took %s. Over whole rounds, including the mishaps themselves, %d"

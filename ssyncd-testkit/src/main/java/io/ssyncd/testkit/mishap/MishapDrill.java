@@ -23,7 +23,7 @@ public final class MishapDrill {
   private static final List<String> PROGRAMS =
       List.of("ip", "nft", "iptables-legacy", "keepalived", "curl");
 
-  /** The rounds of one mode. */
+  /** Runs the test rounds of the mode selected on the command line. */
   private interface Plan {
     void run(Rounds rounds) throws IOException, InterruptedException;
   }

@@ -17,7 +17,9 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** The catalogue of mishaps. A new kind needs only an entry here. */
+/**
+ * The catalogue of faults that the drill can inject. A new fault needs only an entry in this class.
+ */
 final class Mishaps {
   static final List<Mishap> ALL =
       Stream.of(rules(), pound(), daemon(), keepalived(), network(), host(), operations())
@@ -123,9 +125,10 @@ final class Mishaps {
   }
 
   /**
-   * Connects to the session socket and disconnects, which silences Pound for the daemon's
-   * connection too. If the connection abandons a dump, as a killed daemon does, Pound's send fails
-   * and it reports no session until it is restarted.
+   * Connects to Pound's session socket and disconnects, which also stops Pound's session events on
+   * the daemon's connection. With {@code abandonDump}, the connection requests a session dump and
+   * does not read it, like a killed daemon. Pound then sends no session events until it is
+   * restarted.
    */
   private static void connectToPound(Mishap.Target at, boolean abandonDump) throws IOException {
     if (at.pound().worker().isEmpty()) {
@@ -273,7 +276,10 @@ final class Mishaps {
         passing("config-reloaded", at -> at.command("reload", "")));
   }
 
-  /** Retries, because the daemon may still be starting after a reboot. */
+  /**
+   * Turns maintenance mode off. Retries for up to 60 s, because the daemon may still be starting
+   * after a reboot.
+   */
   private static void endMaintenance(Mishap.Target at) throws IOException, InterruptedException {
     at.daemon().start();
     if (!Wait.until(

@@ -14,11 +14,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The drill's command line. scripts/mishap-drill documents it.
+ * The command line options of scripts/mishap-drill, which documents them.
  *
- * @param rate the new sessions a second in quiet mode
- * @param only scenarios or handovers to run instead of all
- * @param distribution null for this build
+ * @param rate new sessions per second in the false alarm check (mode {@code quiet})
+ * @param only the scenarios or handovers to run; empty for all
+ * @param distribution the directory of the distribution to test; null for this build
  */
 record Options(
     Mode mode,
@@ -30,7 +30,7 @@ record Options(
     Gate gate,
     List<String> only,
     @Nullable Path distribution) {
-  /** What the drill does. */
+  /** The mode of the drill, selected by the first command line argument. */
   enum Mode {
     MISHAPS,
     CI,
@@ -41,7 +41,10 @@ record Options(
 
   /** The CPU time that the simulated Pound spends on each session that is written to it. */
   enum WriteCost {
-    /** As much as Pound 2.8a.15, which moves its whole receive buffer each time. */
+    /**
+     * Spends as much CPU time as Pound 2.8a.15, which moves its whole receive buffer for each
+     * written session.
+     */
     POUND,
     NONE
   }
@@ -118,7 +121,10 @@ record Options(
     return type.getEnumConstants()[words.indexOf(word)];
   }
 
-  /** The rounds of the modes that apply mishaps. They depend only on the options. */
+  /**
+   * Returns the faults to inject in each round. The result is deterministic for the same options
+   * and seed.
+   */
   List<Scenario> scenarios() {
     Random random = new Random(seed);
     return only.isEmpty()

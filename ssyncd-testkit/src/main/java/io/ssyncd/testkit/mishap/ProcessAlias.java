@@ -17,7 +17,7 @@ final class ProcessAlias {
   private static final long POLL_MILLIS = 10;
   private static final AtomicInteger NUMBERS = new AtomicInteger();
 
-  /** At most 15 characters, which is the kernel's limit. */
+  /** The name of the alias process. The kernel limits a process name to 15 characters. */
   private final String name = "d" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
 
   private final Path program;
@@ -30,7 +30,10 @@ final class ProcessAlias {
     return name;
   }
 
-  /** Follows a daemon in the background until it exits. */
+  /**
+   * Starts a background thread that runs the alias process from the time the daemon is named {@code
+   * ssyncd} until the daemon exits.
+   */
   void follow(ProcessHandle daemon) {
     Thread thread = new Thread(() -> mirror(daemon), "alias-" + name);
     thread.setDaemon(true);

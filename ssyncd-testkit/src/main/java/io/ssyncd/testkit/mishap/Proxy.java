@@ -18,7 +18,7 @@ interface Proxy extends AutoCloseable {
   /** The process that serves clients and owns the session socket; empty if Pound is not running. */
   Optional<ProcessHandle> worker();
 
-  /** Kills all of its processes. {@link #restart} may follow. */
+  /** Kills all Pound processes. {@link #restart} may still be called afterwards. */
   @Override
   void close();
 }

@@ -9,14 +9,16 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 
 /**
- * Checks for false alarms: every member must exit 0 at every poll while Pound gets, by default,
- * 1,000 new sessions a second. The sessions have a TTL of 60 s and Pound deletes expired ones once
- * a minute. The cluster therefore holds at most about 120,000, far below the default {@code
- * http.max-sessions}.
+ * Checks for false alarms: {@code status} must exit with 0 on every member at every poll while
+ * Pound gets, by default, 1,000 new sessions per second. The sessions have a TTL of 60 s and Pound
+ * deletes expired ones once a minute. The cluster therefore holds at most about 120,000 sessions,
+ * far below the default {@code http.max-sessions}.
  */
 final class QuietCheck {
 
-  /** A run with less than this share of the intended load proves nothing. */
+  /**
+   * The check fails if the load generator creates less than this fraction of the intended sessions.
+   */
   private static final double MIN_SHARE_OF_LOAD = 0.98;
 
   private static final long POLL_MILLIS = 500;

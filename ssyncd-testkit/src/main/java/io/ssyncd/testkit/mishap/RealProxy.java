@@ -12,7 +12,7 @@ final class RealProxy implements Proxy {
   private final NetworkNamespace namespace;
   private final RealPound pound;
 
-  /** Starts it. */
+  /** Starts Pound in the given network namespace. */
   RealProxy(NetworkNamespace namespace, Path directory, Farm farm)
       throws IOException, InterruptedException {
     this.namespace = namespace;

@@ -12,27 +12,28 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acts as the operator after a mishap was undone: follows the advice that {@code status} prints
- * until every member exits 0. It does not follow advice that discards data, such as emptying a data
- * directory, because an ordinary mishap must not require that.
+ * Simulates the operator after a fault was undone: follows the advice in the warnings of {@code
+ * status} until every member is healthy. It does not follow advice that discards data, such as
+ * emptying a data directory, because an ordinary fault must not require that.
  */
 final class Recovery {
   /**
-   * Right after an undo, exit code 0 can predate the undo. It counts only if it lasts this long.
+   * How long all members must stay healthy to count as recovered. A status read right after a fault
+   * was undone can be stale.
    */
   private static final Duration STABLE = Duration.ofSeconds(1);
 
-  /** The time that a warning must last before its advice is followed, or followed again. */
+  /** How long a warning must persist before its remedy is applied or repeated. */
   private static final Duration REACTION = Duration.ofSeconds(3);
 
-  /** A longer recovery is reported with the last warnings in full. */
+  /** If recovery takes longer than this, the report includes the full text of the last warnings. */
   private static final Duration SLOW = Duration.ofSeconds(10);
 
   private interface Remedy {
     void apply(Balancer balancer) throws IOException, InterruptedException;
   }
 
-  /** The advice by warning code, for the member that prints the warning about itself. */
+  /** Maps a warning code to the remedy that is applied on the member that reports the warning. */
   private static final Map<String, Remedy> ADVICE =
       Map.of(
           "pound-deaf", balancer -> balancer.pound().killWorker(),
@@ -46,9 +47,7 @@ final class Recovery {
   private final Map<String, Long> warnedSince = new HashMap<>();
   private final List<String> actions = new ArrayList<>();
 
-  /**
-   * The warnings of the last poll in which a member did not exit 0, with one text for each code.
-   */
+  /** The warning texts by code, from the last poll in which a member was unhealthy. */
   private final Map<String, String> lastWarnings = new TreeMap<>();
 
   private @Nullable Long healthySince;
@@ -58,7 +57,8 @@ final class Recovery {
   }
 
   /**
-   * Returns the time until every member exited 0 and clients were served; empty after the limit.
+   * Waits until every member is healthy and clients are served. Returns the elapsed time, or empty
+   * on timeout.
    */
   Optional<Duration> await(Duration limit) throws IOException, InterruptedException {
     long start = System.nanoTime();

@@ -28,7 +28,7 @@ final class Round {
     return startNanos;
   }
 
-  /** Adds a fact to the round's line. */
+  /** Adds a note to the line that is printed for this round. */
   void note(String text) {
     notes.add(text);
   }
@@ -57,7 +57,7 @@ final class Round {
     return needsRebuild;
   }
 
-  /** The title and the failures, for the summary. */
+  /** Returns the round's title and its failure messages, for the final summary. */
   String summary() {
     return title + ": " + String.join(" ", failures);
   }

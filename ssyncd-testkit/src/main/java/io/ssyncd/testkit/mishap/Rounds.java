@@ -52,7 +52,10 @@ final class Rounds implements AutoCloseable {
     }
   }
 
-  /** A cluster that does not become healthy fails the drill, but the remaining rounds still run. */
+  /**
+   * Returns a healthy testbed, and builds a new one if necessary. An unhealthy cluster fails the
+   * drill, but the remaining rounds still run.
+   */
   private Testbed testbed() throws IOException, InterruptedException {
     Testbed testbed = current;
     if (testbed != null && !testbed.awaitHealthy()) {

@@ -7,8 +7,8 @@ import java.util.Random;
 import java.util.stream.Collectors;
 
 /**
- * The mishaps of one round, in order. Its text form, such as {@code
- * pound-killed@standby1+reboot@leader}, replays the round.
+ * The faults to inject in one round, in order. The text form, such as {@code
+ * pound-killed@standby1+reboot@leader}, can be passed to {@code --only} to repeat the round.
  */
 record Scenario(List<Step> steps) {
   /** Roles at the start of the round, in the order of {@link Testbed#leaderFirst}. */
@@ -17,7 +17,7 @@ record Scenario(List<Step> steps) {
   private static final double SHARE_OF_PAIRS = 0.4;
 
   /**
-   * One mishap on one balancer.
+   * One fault and the balancer on which it is injected.
    *
    * @param role an index into {@link Testbed#leaderFirst}
    */
@@ -29,7 +29,8 @@ record Scenario(List<Step> steps) {
   }
 
   /**
-   * Draws random rounds. Every kind of mishap occurs once before any kind starts a second round.
+   * Generates random scenarios of one or two faults. Every kind of fault is used once as the first
+   * step before any kind is reused as a first step.
    */
   static List<Scenario> random(Random random, int rounds) {
     List<Scenario> scenarios = new ArrayList<>();
@@ -42,7 +43,8 @@ record Scenario(List<Step> steps) {
       Step first = new Step(deck.remove(0), randomRole(random));
       Step second =
           new Step(Mishaps.ALL.get(random.nextInt(Mishaps.ALL.size())), randomRole(random));
-      // Emptying two of three data directories would exceed what Raft tolerates.
+      // Never inject the same fault twice in a round, because erasing two of three data directories
+      // would exceed what Raft tolerates.
       boolean pair =
           random.nextDouble() < SHARE_OF_PAIRS && !second.mishap().equals(first.mishap());
       scenarios.add(new Scenario(pair ? List.of(first, second) : List.of(first)));
@@ -50,7 +52,10 @@ record Scenario(List<Step> steps) {
     return scenarios;
   }
 
-  /** Parses the text form. A mishap without a role gets a random one. */
+  /**
+   * Parses a scenario such as {@code pound-killed@standby1+reboot@leader}. A step without a role
+   * gets a random role.
+   */
   static Scenario parse(String text, Random random) {
     List<Step> steps = new ArrayList<>();
     for (String step : text.split("\\+", -1)) {
@@ -65,7 +70,7 @@ record Scenario(List<Step> steps) {
     return new Scenario(steps);
   }
 
-  /** Half of all mishaps affect the leader. */
+  /** Picks the leader with a probability of 50 %, and otherwise one of the two standbys. */
   private static int randomRole(Random random) {
     return random.nextBoolean() ? 0 : 1 + random.nextInt(2);
   }

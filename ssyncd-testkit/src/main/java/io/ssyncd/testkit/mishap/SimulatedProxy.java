@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Pound simulator with an HTTP listener, as one process in a balancer's network namespace.
  * Signals therefore affect the listener and the session socket together, as in the real Pound. The
- * listener answers in the name of the chosen backend and does not contact it.
+ * listener responds with the address of the chosen backend and does not contact that backend.
  */
 final class SimulatedProxy implements Proxy {
   private static final String READY = "ready";
@@ -32,7 +32,7 @@ final class SimulatedProxy implements Proxy {
   private final Options.WriteCost writeCost;
   private @Nullable Process process;
 
-  /** Starts it. */
+  /** Writes pound.cfg and starts the simulator process. */
   SimulatedProxy(NetworkNamespace namespace, Path directory, Farm farm, Options.WriteCost writeCost)
       throws IOException {
     this.writeCost = writeCost;
@@ -95,7 +95,10 @@ final class SimulatedProxy implements Proxy {
     }
   }
 
-  /** The process. It ends when its standard input closes, so it cannot outlive the drill. */
+  /**
+   * The main class of the simulator process. The process exits when its standard input closes, so
+   * it cannot outlive the drill.
+   */
   static final class Listener {
     private Listener() {}
 
@@ -104,7 +107,8 @@ final class SimulatedProxy implements Proxy {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
       PoundStandIn.Options usual = PoundStandIn.Options.DEFAULT;
-      // With equal seeds, two Pounds could give a lost session its old backend and hide the loss.
+      // Give each simulator its own random seed. With equal seeds, two simulators could assign a
+      // lost session its old backend and hide the loss.
       long seed = ProcessHandle.current().pid();
       PoundStandIn pound =
           PoundStandIn.start(

@@ -50,7 +50,7 @@ final class Testbed implements AutoCloseable {
   private final List<Balancer> balancers = new ArrayList<>();
   private final ExecutorService polls = Executors.newCachedThreadPool();
 
-  /** Closed in reverse order of creation. */
+  /** The resources to release on close, which happens in reverse order of creation. */
   private final Deque<AutoCloseable> resources;
 
   private final VipMonitor vip;
@@ -105,14 +105,18 @@ final class Testbed implements AutoCloseable {
     }
     NetworkNamespace clients = hosts.get(BALANCERS);
     clients.run("ip", "route", "add", "local", Farms.CLIENT_NETWORK, "dev", "lo");
-    // Like a router, the host must not put a client's address into its ARP requests.
+    // The client host acts as a router, so it must not use a client's address as the source of its
+    // ARP requests.
     clients.run("sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce");
     for (String backend : Farms.BACKENDS) {
       hosts.get(BALANCERS + 1).run("ip", "address", "add", backend + "/24", "dev", "eth0");
     }
   }
 
-  /** Boots the balancers and establishes the regular clients. Returns when every member exits 0. */
+  /**
+   * Boots the balancers and starts the clients that send continuous requests. Returns when every
+   * member is healthy.
+   */
   void start() throws IOException, InterruptedException {
     for (Balancer balancer : balancers) {
       balancer.boot();
@@ -134,7 +138,7 @@ final class Testbed implements AutoCloseable {
     }
   }
 
-  /** Returns whether every member exits 0, now or before the limit. */
+  /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
   boolean awaitHealthy() throws IOException, InterruptedException {
     return Wait.until(START_LIMIT, () -> statuses().stream().allMatch(Status::healthy));
   }
@@ -144,7 +148,7 @@ final class Testbed implements AutoCloseable {
     return directory;
   }
 
-  /** In descending order of keepalived's priority. */
+  /** Returns the balancers in descending order of VRRP priority. */
   List<Balancer> balancers() {
     return List.copyOf(balancers);
   }
@@ -192,8 +196,9 @@ final class Testbed implements AutoCloseable {
   }
 
   /**
-   * Forgets the new clients of a round and deletes their xt_recent entries. A table holds only 100
-   * entries by default, so they would otherwise evict the regular clients.
+   * Discards the clients created during a round and deletes their xt_recent entries. An xt_recent
+   * table holds only 100 entries by default, so those entries would otherwise evict the long-lived
+   * clients.
    */
   void dismissNewClients() throws IOException, InterruptedException {
     Set<String> addresses = traffic.dismissNewClients();

@@ -53,9 +53,10 @@ final class Traffic implements AutoCloseable {
   private static final int NEW_RECENT_CLIENTS_PER_SECOND = 5;
 
   /**
-   * A response from another backend than the client's previous one.
+   * Records that a client reached a different backend than in its previous request.
    *
-   * @param assignedAt when the client first reached the previous backend
+   * @param assignedAt the {@link System#nanoTime} at which the client first reached the previous
+   *     backend
    */
   record Move(Kind kind, String client, boolean regular, long assignedAt, long movedAt) {}
 
@@ -120,7 +121,10 @@ final class Traffic implements AutoCloseable {
     }
   }
 
-  /** In a fixed order, round-robin balancing could give every lost client its old backend. */
+  /**
+   * Returns the clients in random order. In a fixed order, round-robin balancing could assign every
+   * lost session its old backend and hide the loss.
+   */
   private static List<Client> shuffled(List<Client> clients) {
     List<Client> copy = new ArrayList<>(clients);
     Collections.shuffle(copy);
@@ -132,7 +136,10 @@ final class Traffic implements AutoCloseable {
     return host.call(() -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
   }
 
-  /** Starts new clients at this rate for each kind. xt_recent gets fewer, because of its limit. */
+  /**
+   * Starts creating new clients at this rate for each farm. The xt_recent farm gets fewer clients,
+   * because its tables hold only 100 entries.
+   */
   void startNewClients(int perSecond) throws IOException, InterruptedException {
     for (Kind kind : Kind.values()) {
       boolean limited = kind == Kind.RECENT;
@@ -161,7 +168,10 @@ final class Traffic implements AutoCloseable {
     return newClients.stream().filter(client -> client.backend != null).count();
   }
 
-  /** Forgets the new clients and all moves, and returns the addresses of those clients. */
+  /**
+   * Discards the clients created by {@link #startNewClients} and all recorded backend changes.
+   * Returns the addresses of the discarded clients.
+   */
   Set<String> dismissNewClients() {
     stopNewClients();
     Set<String> dismissed =
@@ -210,7 +220,9 @@ final class Traffic implements AutoCloseable {
     requests.execute(() -> request(client));
   }
 
-  /** Returns the failure; empty if the client was served. */
+  /**
+   * Sends one request for the client. Returns the error message, or empty if the client was served.
+   */
   private Optional<String> request(Client client) {
     client.lock.lock();
     try (Socket socket = new Socket()) {
@@ -245,13 +257,19 @@ final class Traffic implements AutoCloseable {
     return interruptions;
   }
 
-  /** The first matching move of each client since the last {@link #dismissNewClients}. */
+  /**
+   * Returns each client's first backend change that matches the filter, since the last {@link
+   * #dismissNewClients}.
+   */
   List<Move> moved(Predicate<Move> filter) {
     Set<String> seen = new HashSet<>();
     return moves.stream().filter(filter).filter(move -> seen.add(move.client())).toList();
   }
 
-  /** A count with its kinds, such as {@code 17 {http=12, nft=5}}. */
+  /**
+   * Formats the number of backend changes, in total and by record kind, such as {@code 17 {http=12,
+   * nft=5}}.
+   */
   static String describe(List<Move> moves) {
     Map<Kind, Long> byKind =
         moves.stream()

@@ -9,7 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Records when the kernel of each balancer gains or loses the VIP. Thread-safe. */
 final class VipMonitor implements AutoCloseable {
-  /** A change, timed by {@link System#nanoTime}. */
+  /** An event in which a balancer gained or lost the VIP, timed by {@link System#nanoTime}. */
   private record Change(long nanos, Balancer balancer, boolean gained) {}
 
   private final List<Change> changes = new CopyOnWriteArrayList<>();
@@ -69,7 +69,8 @@ final class VipMonitor implements AutoCloseable {
 
   @Override
   public void close() {
-    // Process.destroy would also close the stream under its reader.
+    // Kill through the process handle, because Process.destroy would also close the stream that the
+    // reader thread is still using.
     monitors.forEach(monitor -> monitor.toHandle().destroyForcibly());
   }
 }

@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
 
-/** Polls a condition. A timeout is a result here, because the drill reports it and continues. */
+/**
+ * Polls a condition. A timeout returns false instead of throwing, because the drill reports the
+ * timeout and continues.
+ */
 final class Wait {
   private static final long POLL_MILLIS = 200;
 

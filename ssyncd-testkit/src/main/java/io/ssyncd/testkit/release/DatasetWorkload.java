@@ -10,7 +10,10 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SortedMap;
 
-/** Writes to the live dataset on the leader and takes a generation after each change. */
+/**
+ * Writes to the live dataset on the leader and takes a file system snapshot (a generation) after
+ * each change.
+ */
 final class DatasetWorkload implements Workload {
   private final Testbed testbed;
   private final Map<String, SortedMap<String, String>> generations = new LinkedHashMap<>();
@@ -35,7 +38,8 @@ final class DatasetWorkload implements Workload {
       testbed.awaitDatasetLive(leader);
     }
     TreeEdits.apply(testbed.dataset(leader), round);
-    // Retention keeps only the newest generation of each second.
+    // Wait for the next second, because retention keeps only the newest dataset snapshot of each
+    // second.
     testbed
         .cluster()
         .awaitThat("the next second", () -> Instant.now().getEpochSecond() > newestEpochSecond);
@@ -60,7 +64,8 @@ final class DatasetWorkload implements Workload {
       assertThat(Requests.dataset(member).path("generations").findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
-      // A member that was down skips the generations that it missed.
+      // Only the newest dataset snapshot must exist, because a member that was down skips the
+      // snapshots that it missed.
       assertThat(testbed.generationsOnDisk(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)

@@ -14,10 +14,16 @@ import java.util.List;
  * Their sources are the resources in {@code /released}.
  */
 final class EmbeddingPrograms {
-  /** Embeds a node. Written against fdf1d37. */
+  /**
+   * The name of the sample program that embeds a cluster member. It was written against the first
+   * release (commit fdf1d37).
+   */
   private static final String EMBEDDING = "EmbeddingProgram";
 
-  /** Adds a record kind and a service to the daemon. Written against 1.0.0. */
+  /**
+   * The name of the sample plug-in that adds a record kind and a service to the daemon. It was
+   * written against release 1.0.0.
+   */
   private static final String PLUG_IN = "PlugInProgram";
 
   private final Path directory;

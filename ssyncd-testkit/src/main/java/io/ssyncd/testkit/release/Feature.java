@@ -16,7 +16,9 @@ public enum Feature {
 
   private final String description;
 
-  @SuppressWarnings("ImmutableEnumChecker") // List.of is immutable.
+  @SuppressWarnings(
+      "ImmutableEnumChecker") // The warning is suppressed because the list comes from List.of and
+                              // is immutable.
   private final List<String> programs;
 
   Feature(String description, String... programs) {

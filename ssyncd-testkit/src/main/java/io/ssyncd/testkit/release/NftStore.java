@@ -10,8 +10,8 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Two nftables maps on each balancer, one with a plain key and one with a concatenated key. A line
- * is {@code FAMILY TABLE MAP KEY : DATA}.
+ * Two nftables maps on each balancer, one with a plain key and one with a concatenated key. An
+ * element is represented as the string {@code FAMILY TABLE MAP KEY : DATA}.
  */
 final class NftStore implements RecordStore {
   static final String MAPS = "inet shop clients*";
@@ -33,7 +33,10 @@ final class NftStore implements RecordStore {
   private static final Pattern ELEMENT =
       Pattern.compile("(\\S+(?: \\. \\d+)?)(?: timeout \\S+)? expires \\S+ : (0x\\w+)");
 
-  /** Creates the maps, and rules that use them: without those, a member is not ready. */
+  /**
+   * Creates the maps and rules that use them. A member does not report itself ready for failover if
+   * no rule uses its maps.
+   */
   NftStore(List<Host> hosts) {
     hosts.forEach(host -> nft(host, RULES));
   }

@@ -10,7 +10,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 
-/** Sessions of the testbed's farm. A line is {@code LISTENER SERVICE BACKEND KEY_IN_HEX}. */
+/**
+ * Adds and reads the Pound sessions of the testbed's farm. A session is represented as the string
+ * {@code LISTENER SERVICE BACKEND KEY_IN_HEX}.
+ */
 final class PoundStore implements RecordStore {
   private static final int SESSIONS_PER_ROUND = 10;
 

@@ -11,14 +11,17 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** One IPv4 and one IPv6 xt_recent table on each balancer. A line is {@code TABLE ADDRESS}. */
+/**
+ * One IPv4 and one IPv6 xt_recent table on each balancer. An entry is represented as the string
+ * {@code TABLE ADDRESS}.
+ */
 final class RecentStore implements RecordStore {
   static final String IPV4_TABLE = "T4";
   private static final String IPV6_TABLE = "T6";
 
   private final BalancerNetwork network;
 
-  /** Creates the tables. */
+  /** Creates the xt_recent tables in each balancer's network namespace. */
   RecentStore(BalancerNetwork network) throws IOException, InterruptedException {
     this.network = network;
     for (NetworkNamespace balancer : network.namespaces()) {
@@ -32,7 +35,10 @@ final class RecentStore implements RecordStore {
     return "recent";
   }
 
-  /** The kernel keeps 100 entries in a table by default, which allows 50 rounds. */
+  /**
+   * Adds two IPv4 entries and one IPv6 entry. The kernel keeps 100 entries per table by default,
+   * which allows 50 rounds.
+   */
   @Override
   public Set<String> add(Member member, int round) {
     return Set.of(
@@ -41,7 +47,10 @@ final class RecentStore implements RecordStore {
         hit(member, IPV6_TABLE, "2001:db8::" + round, 1));
   }
 
-  /** Adds timestamps to an entry, as packets from the address would, and returns its line. */
+  /**
+   * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
+   * {@code TABLE ADDRESS}.
+   */
   String hit(Member member, String table, String address, int times) {
     try {
       for (int i = 0; i < times; i++) {

@@ -7,24 +7,30 @@ import java.net.UnknownHostException;
 import java.util.Set;
 
 /**
- * The place where a balancer keeps one kind of records: its Pound or its kernel. A record is
- * represented as one line with its key and value, so that the store can be compared with the
- * replicated table.
+ * Gives access to one kind of records in a balancer's Pound or kernel. Each record is represented
+ * as one line of text with its key and value, so that the local records can be compared with the
+ * replicated state.
  */
 public interface RecordStore {
-  /** The kind as operators type it, such as {@code http}. */
+  /** Returns the name of the record kind as used on the command line, such as {@code http}. */
   String kind();
 
-  /** Adds a few records that no other round adds, and returns their lines. */
+  /**
+   * Adds a few records that are unique to this round to the member's Pound or kernel, and returns
+   * them as text.
+   */
   Set<String> add(Member member, int round);
 
-  /** The lines of all records in the member's store. */
+  /** Returns all records in the member's Pound or kernel, as one string each. */
   Set<String> read(Member member);
 
-  /** The line of an item of {@code ssyncdctl show}. */
+  /** Converts a JSON item of {@code ssyncdctl show} to the text form that {@link #read} returns. */
   String line(JsonNode item);
 
-  /** One spelling for an IP address. The kernel, nft and ssyncd abbreviate IPv6 differently. */
+  /**
+   * Returns the canonical form of an IP address. The kernel, nft and ssyncd abbreviate IPv6
+   * addresses differently.
+   */
   static String canonicalAddress(String literal) {
     try {
       return InetAddress.getByName(literal).getHostAddress();

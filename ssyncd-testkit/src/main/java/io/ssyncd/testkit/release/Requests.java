@@ -37,7 +37,10 @@ public final class Requests {
     return reply;
   }
 
-  /** All records of a kind in the member's table, as {@code ssyncdctl show} lists them. */
+  /**
+   * Returns all records of a kind in the member's replicated state, as {@code ssyncdctl show} lists
+   * them.
+   */
   public static List<JsonNode> records(Member member, String kind) {
     return require(member, request("show").put("kind", kind).put("reveal", true)).items();
   }

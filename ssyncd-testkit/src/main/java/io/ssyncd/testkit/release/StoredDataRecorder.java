@@ -28,7 +28,10 @@ import java.util.Set;
 public final class StoredDataRecorder {
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  /** An xt_recent entry that is in the saved table but is purged from the cluster afterwards. */
+  /**
+   * The address of an xt_recent entry that is in the saved snapshot file but is purged from the
+   * cluster afterwards.
+   */
   private static final String PURGED_ADDRESS = "192.0.2.99";
 
   private final Testbed testbed;
@@ -47,7 +50,10 @@ public final class StoredDataRecorder {
     workloads.addAll(List.of(fileSet, dataset));
   }
 
-  /** Records the distribution in the first directory into the second directory. */
+  /**
+   * Records the baseline of a release. The arguments are the directory of the distribution and the
+   * output directory.
+   */
   public static void main(String[] args) throws IOException, InterruptedException {
     for (Feature feature : Feature.values()) {
       if (feature.obstacle().isPresent()) {
@@ -123,7 +129,10 @@ public final class StoredDataRecorder {
     }
   }
 
-  /** Leaves out the fields that depend on the process or on the current time. */
+  /**
+   * Returns the member's replicated records, without the fields that depend on the process or on
+   * the current time.
+   */
   private ArrayNode records(Member member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.stores()) {

@@ -103,9 +103,11 @@ public final class Testbed implements AutoCloseable {
     ClusterSpec spec =
         ClusterSpec.in(directory)
             .members(MEMBERS.toArray(String[]::new))
-            // Leadership moves only on request. The long timeout keeps it so on a busy machine.
+            // The tests move leadership explicitly. The long timeout prevents spurious elections on
+            // a busy machine.
             .electionTimeout(Duration.ofSeconds(5))
-            // A new leader must have written its Pound and kernel before it collects.
+            // The long deadline lets a new leader finish writing to its Pound and kernel before it
+            // starts to ingest.
             .line("promotion.deadline = 60 s")
             .line("cluster.durability = fsync")
             .farm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
@@ -151,7 +153,7 @@ public final class Testbed implements AutoCloseable {
   /** Returns the hosts, changed so that their commands also enter the disks' mount namespaces. */
   private List<Host> setUpDisks(
       ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
-    // Generations are taken on request only, and all of them are kept.
+    // Dataset snapshots are taken on request only, and all of them are kept.
     spec.line("data { every = 1 h, min-free = 0 % }")
         .line("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
     List<Host> withDisks = new ArrayList<>();
@@ -170,7 +172,10 @@ public final class Testbed implements AutoCloseable {
     return withDisks;
   }
 
-  /** Moves each member's data directory, file set and disk image there. No daemon may run. */
+  /**
+   * Moves each member's data directory, file set and disk image into the target directory. All
+   * daemons must be stopped.
+   */
   void saveTo(Path target) throws IOException {
     for (Member member : cluster().members()) {
       Files.move(member.data(), target.resolve(member.name()));
@@ -188,7 +193,7 @@ public final class Testbed implements AutoCloseable {
     return List.copyOf(stores);
   }
 
-  /** Transfers leadership to the member and waits until it collects records. */
+  /** Transfers leadership to the member and waits until it ingests records. */
   void lead(Member member) {
     cluster().awaitLeader();
     cluster()
@@ -219,7 +224,10 @@ public final class Testbed implements AutoCloseable {
     }
   }
 
-  /** Where this process sees the dataset while it is live on the member. */
+  /**
+   * Returns the path through which this process can access the dataset while it is live on the
+   * member.
+   */
   public Path dataset(Member member) {
     return disk(member).seen(disk(member).mount().resolve(DATASET));
   }

@@ -31,7 +31,8 @@ final class TreeEdits {
       new Random(round).nextBytes(binary);
       write(keys.resolve(round + ".key"), binary, round);
       if (NetworkNamespace.allowed()) {
-        // Only root can give a file away. On Debian these are the user daemon and the group bin.
+        // Only root can change a file's owner. On Debian, UID 1 is the user daemon and GID 2 is the
+        // group bin.
         Files.setAttribute(keys.resolve(round + ".key"), "unix:uid", 1);
         Files.setAttribute(keys.resolve(round + ".key"), "unix:gid", 2);
       }

@@ -31,7 +31,10 @@ import java.util.Set;
  * other release. After each step all members must hold everything that was acknowledged.
  */
 public final class UpgradeDrill implements AutoCloseable {
-  /** Kept low: on a slow machine each step takes longer, and each step lists all sessions. */
+  /**
+   * The rate of new clients. It is low because every step of the drill lists all sessions, and a
+   * slow machine accumulates more of them.
+   */
   private static final int CLIENTS_PER_SECOND = 10;
 
   private static final int CLIENTS_PER_STEP = 10;
@@ -79,7 +82,7 @@ public final class UpgradeDrill implements AutoCloseable {
     }
     Distribution old = Distribution.in(Path.of(args[0]));
     Distribution next = Distribution.in(Path.of(args[1]));
-    // The testkit issues the cluster's certificates with this distribution.
+    // The test kit uses this distribution to issue the cluster's TLS certificates.
     System.setProperty(Distribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
@@ -106,7 +109,10 @@ public final class UpgradeDrill implements AutoCloseable {
     return (check.out() + check.err()).contains("ssyncd.nft is unknown");
   }
 
-  /** Prints each feature that is left out, with the reason. */
+  /**
+   * Returns the features that both the old release and this machine support. Prints the reason for
+   * each omitted feature.
+   */
   private static Set<Feature> usableFeatures(boolean fromFirstRelease) {
     Set<Feature> features = EnumSet.noneOf(Feature.class);
     for (Feature feature : Feature.values()) {
@@ -157,7 +163,8 @@ public final class UpgradeDrill implements AutoCloseable {
       throw new AssertionError(member.name() + " exited with " + exit + member.describe());
     }
     Member leader = cluster.awaitLeader();
-    // The file set does not change here, because a version would wait 10 s for the stopped member.
+    // Leave the file set unchanged, because publishing a version would wait 10 s for the stopped
+    // member.
     changeRecordsAndDataset(leader);
     install(member, release);
     member.start();
@@ -178,10 +185,11 @@ public final class UpgradeDrill implements AutoCloseable {
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
         () -> sessions.count(clients.at(leader)) >= CLIENTS_PER_STEP);
     clients.leave();
-    // File sets yield the CPU to session traffic, which makes them very slow on a busy machine.
+    // Change the file set only after the clients have stopped. File replication yields the CPU to
+    // session traffic, and would be very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.change(leader, round));
-    // The last client's session may be acknowledged after the members were equal, and followers
-    // apply it later than the leader. The next step checks it.
+    // Capture the acknowledged keys before waiting for the members to converge. A session that is
+    // acknowledged later may not have reached the followers yet, so the next step checks it.
     Set<String> acknowledged = sessions.keys();
     cluster.awaitEqual();
     for (Member member : cluster.members()) {
@@ -202,8 +210,9 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Restores the saved table and the first file version, both written by the old release. A restore
-   * keeps the records that were used after the save, so no record of a workload may be missing.
+   * Restores the snapshot file and the first file set version, both written by the old release. A
+   * restore keeps the records that were used after the snapshot was saved, so no record of a
+   * workload may be missing.
    */
   private void restoreOldState(Path savedTable) {
     cluster.awaitLeader().ctl("snapshot", "restore", savedTable.toString(), "--yes").ok();

@@ -18,6 +18,6 @@ interface Workload {
    */
   void verify(Member leader);
 
-  /** How much has been acknowledged, such as {@code 3 file versions}. */
+  /** Describes how many changes the cluster has acknowledged, such as {@code 3 file versions}. */
   String summary();
 }

@@ -1,6 +1,7 @@
 /**
- * Compatibility with earlier releases: the rolling upgrade drill, and the recorder of the data that
- * a release stores. Both drive real daemons through their documented interfaces only.
+ * Tests compatibility with earlier releases: the rolling upgrade drill, and the recorder of the
+ * data that a release stores. Both drive real daemons through their documented interfaces only.
+ * Start with {@link UpgradeDrill}.
  *
  * <p>The baselines are in each module's {@code src/test/resources/released/VERSION}. Without root,
  * {@code ReleasedClusterTest} is skipped. To record the baseline of a release:

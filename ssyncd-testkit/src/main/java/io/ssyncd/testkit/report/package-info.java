@@ -1,4 +1,7 @@
-/** The summary that {@code ./run-tests} prints at the end of a run. */
+/**
+ * Produces the test summary that {@code ./run-tests} prints at the end of a run. Start with {@link
+ * TestSummary}.
+ */
 @NullMarked
 package io.ssyncd.testkit.report;
 

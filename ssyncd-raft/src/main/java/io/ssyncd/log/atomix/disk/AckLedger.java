@@ -6,18 +6,18 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
 /**
- * How far this member's log was on the disk when it last said so to anybody. A log that is found
- * shorter has lost what others count on: Atomix would take what is left for the whole, and two such
- * members out of three would drop what was committed.
+ * Stores the highest log index that this member has acknowledged. A shorter log at startup proves
+ * that the disk lost acknowledged entries. Atomix would not notice, and two such members out of
+ * three could lose committed entries.
  *
- * <p>It is raised after each sync of the log and before the answer that needed it, and lowered
- * before the log is cut. With {@link io.ssyncd.log.Durability#OS} it is written without a sync, now
- * and then, and is advice only.
+ * <p>The index is raised after each log sync and before the response is sent. It is lowered before
+ * the log is truncated. With {@link io.ssyncd.log.Durability#OS}, it is written periodically
+ * without a sync, and is only advisory.
  *
  * <p>Thread-safe.
  */
 public final class AckLedger implements AutoCloseable {
-  /** The file's name in the log's directory. */
+  /** The name of the file in the log directory that stores the acknowledged index. */
   public static final String FILE = "acknowledged";
 
   private static final int BYTES = 2 * Long.BYTES + 1;
@@ -39,33 +39,37 @@ public final class AckLedger implements AutoCloseable {
   }
 
   /**
-   * Opens the ledger, or makes it.
+   * Opens the file with the acknowledged index, and creates it if it is missing.
    *
-   * @throws LogRefusedException if it is damaged
+   * @throws LogRefusedException if the file is corrupt
    */
   public static AckLedger open(Path directory) throws LogRefusedException {
     return new AckLedger(SlotFile.open(directory.resolve(FILE), emptyRecord()));
   }
 
-  /** The term of the entry at {@link #index}, or a later one; 0 if there is none. */
+  /**
+   * Returns the term of the entry at {@link #index} or a later term, or 0 if no entry was
+   * acknowledged.
+   */
   public synchronized long term() {
     return term;
   }
 
-  /** The last index that was acknowledged; 0 if none was. */
+  /** Returns the last acknowledged log index, or 0 if no entry was acknowledged. */
   public synchronized long index() {
     return index;
   }
 
-  /** Whether that index was on the disk, not in the operating system's memory only. */
+  /** Returns whether the log was synced to disk up to the acknowledged index. */
   public synchronized boolean durable() {
     return durable;
   }
 
   /**
-   * Notes that the log reaches further.
+   * Records a higher acknowledged index.
    *
-   * @param durably whether it does so on the disk; the note is synced as well then
+   * @param durably whether the log is synced up to that index, in which case this file is synced
+   *     too
    */
   public synchronized void raise(long toTerm, long toIndex, boolean durably) throws IOException {
     if (toIndex > index || (durably && !durable && toIndex == index)) {
@@ -77,7 +81,9 @@ public final class AckLedger implements AutoCloseable {
     }
   }
 
-  /** Notes, before it is done, that the log is cut after an index. Durable when this returns. */
+  /**
+   * Lowers the acknowledged index and syncs it to disk. Must be called before the log is truncated.
+   */
   public synchronized void lower(long toIndex) throws IOException {
     if (toIndex < index) {
       write(term, toIndex, durable, SlotFile.Durability.SYNCED);

@@ -8,14 +8,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What can be read of a log, from its first entry to the first damage.
+ * The readable part of a Raft log, from its first entry to the first corruption.
  *
- * @param firstIndex index of the first entry, or of the one to come
- * @param lastIndex index of the last entry before any damage; {@code firstIndex - 1} for none
- * @param damage what is wrong after it, with the file's name; null for nothing
- * @param beyond files after the damage, or with nothing but damage: of no use
- * @param replaced files before a gap that the snapshot covers: they were dropped when the power
- *     went, and the disk had not dropped all of them
+ * @param firstIndex the index of the first entry, or of the next entry if the log is empty
+ * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
+ * @param damage a description of the corruption with the file name, or null if the log is intact
+ * @param beyond the unusable segments, which are unreadable or follow the corruption
+ * @param replaced the segments before a gap that the snapshot covers, left by a power failure
+ *     during compaction
  */
 record FoundLog(
     long firstIndex,
@@ -29,9 +29,9 @@ record FoundLog(
   }
 
   /**
-   * Reads all files.
+   * Scans all log segments.
    *
-   * @param snapshot up to this index nothing is needed
+   * @param snapshot the latest snapshot's index, up to which entries may be missing
    */
   static FoundLog read(Path directory, String prefix, int maxEntryBytes, long snapshot)
       throws IOException {

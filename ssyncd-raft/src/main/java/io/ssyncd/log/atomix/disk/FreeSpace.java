@@ -6,35 +6,35 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 
 /**
- * Free space below the log: how much there must be, and how much there is. A full disk makes a
- * leader hang that keeps its leadership, so a member stops before.
+ * Compares the free space on the log's disk with the required minimum. A member must stop before
+ * the disk is full, because a leader with a full disk hangs without giving up leadership.
  *
- * @param directory the log's
- * @param leastBytes below this a member does not start, and one that runs stops
+ * @param directory the log directory
+ * @param leastBytes the free space below which a member stops or refuses to start
  */
 public record FreeSpace(Path directory, long leastBytes) {
   private static final long MIB = 1024 * 1024;
 
-  /** What a look at the disk says. */
+  /** The level of free disk space relative to the required minimum. */
   public enum State {
     ENOUGH,
-    /** Below twice the bound: somebody should look. */
+    /** The free space is below twice the minimum, which raises a warning. */
     LOW,
-    /** Below the bound. */
+    /** The free space is below the minimum, so the member must stop. */
     GONE
   }
 
   /**
-   * What was seen.
+   * The result of one free space check.
    *
-   * @param bytes free for this user
+   * @param bytes the free space available to this user
    */
   public record Look(State state, long bytes) {}
 
-  /** Asks the file system; may take long on one that is not local. */
+  /** Queries the free space. The call may be slow on a network file system. */
   public Look look() throws IOException {
-    // Not by way of the FileStore: that wants the mount point in /proc/mounts, and there is none in
-    // a chroot. 0 stands for an error here.
+    // Avoid FileStore, which needs the mount point in /proc/mounts and therefore fails in a chroot.
+    // This method returns 0 on errors.
     long bytes = directory.toFile().getUsableSpace();
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());
@@ -49,7 +49,7 @@ public record FreeSpace(Path directory, long leastBytes) {
     return bytes / 2 < leastBytes ? State.LOW : State.ENOUGH;
   }
 
-  /** What to tell people, with the numbers. */
+  /** Describes the free space and the required minimum for an operator. */
   public String text(long bytes) {
     return String.format(
         "the disk of %s has %d MiB free, and the required minimum (cluster.min-free) is %d MiB",

@@ -10,19 +10,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What this member has promised to the others.
+ * The files that store this member's votes and acknowledgements across restarts.
  *
- * @param votes whom it voted for
- * @param acks how far its log reaches
+ * @param votes the last vote
+ * @param acks the last acknowledged log index
  */
 public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Ledgers.class);
 
   /**
-   * Opens the ledgers, or makes them in a directory without a log.
+   * Opens both files, and creates them if the directory has no Raft log yet.
    *
-   * @param directory the log's
-   * @throws LogRefusedException if one is damaged, or missing beside a log
+   * @param directory the log directory
+   * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
    */
   public static Ledgers open(Path directory) throws LogRefusedException {
     requireUnlessNew(directory, VoteLedger.FILE);
@@ -36,7 +36,10 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
     }
   }
 
-  /** They are made before the log is. */
+  /**
+   * Throws if the named file is missing although log segments exist. The file is created before the
+   * log, so it must have been lost.
+   */
   private static void requireUnlessNew(Path directory, String name) throws LogRefusedException {
     try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
       if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
@@ -52,7 +55,7 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
     }
   }
 
-  /** The newest term that this member has promised anything in. */
+  /** Returns the highest term in which this member voted or acknowledged an entry. */
   public long term() {
     return Math.max(votes.term(), acks.term());
   }

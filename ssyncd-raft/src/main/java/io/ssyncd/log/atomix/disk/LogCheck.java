@@ -9,9 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares the log that is found at a start with what was promised. If everything that was promised
- * can be read, damage behind it is the torn end that a loss of power leaves, and is cut off; if
- * not, the member does not start.
+ * Verifies at startup that the Raft log contains every entry that this member acknowledged.
+ * Corruption after those entries is an incomplete write from a power failure, and is discarded. If
+ * a durably acknowledged entry is missing, the member refuses to start.
  */
 public final class LogCheck {
   private static final Logger log = LoggerFactory.getLogger(LogCheck.class);
@@ -21,8 +21,9 @@ public final class LogCheck {
   private final int maxEntryBytes;
 
   /**
-   * @param prefix with this and a dash the names of the log's files begin
-   * @param maxEntryBytes the largest entry as Atomix writes it
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
+   * @param maxEntryBytes the maximum entry size, including Atomix's overhead
    */
   public LogCheck(Path directory, String prefix, int maxEntryBytes) {
     this.directory = directory;
@@ -31,11 +32,11 @@ public final class LogCheck {
   }
 
   /**
-   * Checks, and cuts off what nobody counts on.
+   * Verifies the log, and deletes unusable segments that hold no acknowledged entry.
    *
-   * @param snapshot the newest snapshot's index; 0 if there is none
+   * @param snapshot the latest snapshot's index, or 0 without a snapshot
    * @return the last index of the log
-   * @throws LogRefusedException if something that was promised is gone
+   * @throws LogRefusedException if a durably acknowledged entry or a required snapshot is missing
    */
   public long check(Ledgers ledgers, long snapshot) throws LogRefusedException {
     AckLedger acks = ledgers.acks();
@@ -68,7 +69,8 @@ public final class LogCheck {
             found.damage());
         delete(found.beyond());
       }
-      // Atomix would take what comes after the gap for damaged.
+      // Delete the segments left by an interrupted compaction. Atomix would otherwise treat the
+      // valid segments after the gap as corrupt.
       delete(found.replaced());
       return found.lastIndex();
     } catch (IOException e) {

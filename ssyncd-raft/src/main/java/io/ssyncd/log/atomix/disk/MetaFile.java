@@ -10,16 +10,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file in which Atomix 3.1.12 keeps term and vote (MetaStore), checked before Atomix believes
- * it. It has no checksum; but the ledgers know the least term it can hold, and everything that was
- * promised, so that it can be done without.
+ * Validates the file in which Atomix 3.1.12 stores the term and vote (MetaStore), before Atomix
+ * reads it. The file has no checksum. {@link Ledgers} supplies the lowest valid term, and can
+ * replace the file's content if it is missing.
  *
- * <pre>
- * term (8), whether there is a vote (1), length of the name (2), name
- * </pre>
+ * <p>With sizes in bytes, the format is {@code term (8), has vote (1), name length (2), name}.
  */
 final class MetaFile {
-  /** A term above cannot have been reached by elections. */
+  /** Elections cannot realistically reach a higher term, so a higher value indicates corruption. */
   private static final long MOST_TERM = 1L << 48;
 
   private static final int NAME_AT = Long.BYTES + 1 + Short.BYTES;
@@ -29,10 +27,10 @@ final class MetaFile {
   private MetaFile() {}
 
   /**
-   * Checks the file of a member that has a log.
+   * Validates the metadata file of a member that has a Raft log.
    *
-   * @param leastTerm the newest one that this member promised anything in
-   * @throws LogRefusedException if it is damaged
+   * @param leastTerm the highest term in which this member voted or acknowledged an entry
+   * @throws LogRefusedException if the file is corrupt
    */
   static void check(Path file, long leastTerm) throws LogRefusedException {
     try {

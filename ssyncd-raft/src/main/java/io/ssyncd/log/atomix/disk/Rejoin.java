@@ -2,14 +2,17 @@ package io.ssyncd.log.atomix.disk;
 
 import java.nio.file.Path;
 
-/** The way out of a log that cannot be trusted: begin with none, and be filled by the others. */
+/**
+ * Provides the operator instructions for recovering from a corrupt Raft log by rejoining with an
+ * empty one.
+ */
 public final class Rejoin {
   private Rejoin() {}
 
   /**
-   * What to do, in one sentence.
+   * Returns the recovery steps for use in an error message.
    *
-   * @param directory the log's directory
+   * @param directory the log directory
    */
   public static String text(Path directory) {
     return String.format(

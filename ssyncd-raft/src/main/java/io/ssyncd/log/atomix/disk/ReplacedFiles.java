@@ -11,10 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Files of the log that a snapshot has replaced. Atomix 3.1.12 drops them on the server's thread,
- * and for that reads each of them once more to its end and waits until the file system has freed
- * it: 0.1 to 0.3 s for a log of 256 MB in which the member says nothing. So they lose their names
- * and their first entry before, at which Atomix stops, and are deleted by whoever may wait.
+ * Moves the deletion of compacted log segments off the Raft thread. Atomix 3.1.12 rereads and
+ * deletes each segment on that thread, which stalls the member for 0.1 to 0.3 s with a 256 MB log.
+ * This class first renames the segments and erases their first entry, so that Atomix finishes
+ * immediately. Another thread deletes the renamed files.
  */
 public final class ReplacedFiles {
   private static final String SUFFIX = ".replaced";
@@ -24,9 +24,10 @@ public final class ReplacedFiles {
   private final String prefix;
 
   /**
-   * Does nothing yet.
+   * Creates an instance without accessing the disk.
    *
-   * @param prefix with this and a dash the names of the log's files begin
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
    */
   public ReplacedFiles(Path directory, String prefix) {
     this.directory = directory;
@@ -34,13 +35,13 @@ public final class ReplacedFiles {
   }
 
   /**
-   * Takes the names of those files that hold only entries before an index, the ones that Atomix is
-   * to drop next. On the server's thread, with no reader in any of them.
+   * Renames and empties the segments that contain only entries before the index, just before Atomix
+   * compacts them. Must be called on the Raft thread while no reader is in those segments.
    */
   public void rename(long index) throws IOException {
     List<Path> renamed = new ArrayList<>();
     Path before = null;
-    // The oldest first: what has its name yet is a log without a gap.
+    // Rename the oldest segment first, so that the remaining segments never have a gap.
     for (Path file : SegmentFiles.list(directory, prefix).values()) {
       if (before != null && firstIndex(file) <= index) {
         renamed.add(Files.move(before, before.resolveSibling(before.getFileName() + SUFFIX)));
@@ -48,7 +49,8 @@ public final class ReplacedFiles {
       before = file;
     }
     if (!renamed.isEmpty()) {
-      // A file without its first entry must never have its name back, as after a loss of power.
+      // Make the renames durable before erasing entries, so that a power failure cannot bring an
+      // emptied segment back into the log.
       SegmentFiles.syncDirectory(directory);
     }
     for (Path file : renamed) {
@@ -68,7 +70,7 @@ public final class ReplacedFiles {
     return index.getLong(0);
   }
 
-  /** Deletes those that have lost their names, in this process or one before. */
+  /** Deletes the renamed segments, including those left by an earlier process. */
   public void delete() throws IOException {
     try (DirectoryStream<Path> files =
         Files.newDirectoryStream(directory, prefix + "-*" + SUFFIX)) {

@@ -13,25 +13,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the bytes that come next in the newest file of the log zeroed and allocated, for two
- * reasons. Atomix writes through a mapping of a file with holes: if there is no space for a hole,
- * the process is told by SIGBUS; here it is an {@link IOException} before. And Atomix cuts a log by
- * zeroing eight bytes: a shorter history, written over a longer one, could end where an old entry
- * begins, which then is read as the next one.
+ * Keeps the space after the end of the newest log segment allocated and zeroed, for two reasons.
+ * First, Atomix writes through a mapping of a sparse file, so a full disk would cause SIGBUS;
+ * preallocation raises an {@link IOException} earlier. Second, Atomix truncates by zeroing only
+ * eight bytes. A new entry could then end exactly where a stale one begins, and the stale entry
+ * would be read as valid.
  *
- * <p>On the server's thread only, which is the one that appends.
+ * <p>Used only on the Raft thread, which appends the entries.
  */
 public final class Runway implements AutoCloseable {
-  /** How far ahead of the log's end is zeroed at a time, in bytes. */
+  /** The number of bytes after the end of the log that are zeroed at a time. */
   static final int AHEAD_BYTES = 1024 * 1024;
 
   /**
-   * What one write zeroes: a page of memory. The kernel keeps in one piece what one write brought,
-   * and writes all of a piece to the disk when an entry is synced that lies in it.
+   * The size of one zeroing write, which is one memory page. The kernel caches a larger write as
+   * one unit, and would write back that entire unit whenever an entry in it is synced.
    */
   private static final int PAGE_BYTES = 4 * 1024;
 
-  /** What one read takes when the rest of a file is looked through. */
+  /** The size of one read when the unused tail of a segment is scanned for stale data. */
   private static final int READ_BYTES = 64 * 1024;
 
   private static final Logger log = LoggerFactory.getLogger(Runway.class);
@@ -47,10 +47,11 @@ public final class Runway implements AutoCloseable {
   private long zeroedTo;
 
   /**
-   * Not usable before {@link #restart}.
+   * Creates an instance that is usable only after {@link #restart}.
    *
-   * @param prefix with this and a dash the names of the log's files begin
-   * @param maxEntryBytes the largest entry as Atomix writes it
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
+   * @param maxEntryBytes the maximum entry size, including Atomix's overhead
    */
   public Runway(Path directory, String prefix, int maxEntryBytes) {
     this.directory = directory;
@@ -59,10 +60,11 @@ public final class Runway implements AutoCloseable {
   }
 
   /**
-   * Looks where the log ends now: at the start, and after it was cut or begun anew; and zeroes what
-   * comes after its end, to the last byte.
+   * Finds the end of the log and zeroes all stale bytes after it. Called at startup and after a
+   * truncation or reset.
    *
-   * @return whether there was anything, which has to be synced before an entry is written over it
+   * @return whether there were stale bytes, in which case the caller must sync before the next
+   *     append
    */
   public boolean restart() throws IOException {
     Map.Entry<Long, Path> newest = SegmentFiles.newest(directory, prefix);
@@ -74,9 +76,9 @@ public final class Runway implements AutoCloseable {
   }
 
   /**
-   * The end of the last piece with anything in it; {@code from} if all is zero from there on. Reads
-   * backwards: for who reads forwards the kernel reads ahead, in pieces of up to megabytes, and
-   * each sync of an entry would write one of these, see {@link #PAGE_BYTES}.
+   * Returns the end offset of the last block with non-zero bytes, or {@code from} if the rest of
+   * the file is zero. The scan runs backwards to avoid kernel read-ahead, whose large cache units
+   * would slow down every later sync, see {@link #PAGE_BYTES}.
    */
   private long endOfWhatIsLeft(Path file, long from) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
@@ -98,19 +100,23 @@ public final class Runway implements AutoCloseable {
 
   private void use(long its, Path file, long endsAt) throws IOException {
     close();
-    OwnFiles.closeOne(file); // Atomix made it
+    OwnFiles.closeOne(
+        file); // Atomix creates the segment with permissions that let other users read it.
     number = its;
     FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
     channel = opened;
     bytes = opened.size();
     position = endsAt;
     zeroedTo = endsAt;
-    // It may have the name of one that was cut off since the last sync, which would take it for
-    // that one.
+    // Sync the directory now. This segment may reuse the name of one that was deleted since the
+    // last sync, so the next log sync would not recognise it as new.
     SegmentFiles.syncDirectory(directory);
   }
 
-  /** Makes sure that any entry can be written next, with an end of the log behind it. */
+  /**
+   * Ensures that enough zeroed space is allocated for an entry of the maximum size and the end
+   * marker after it.
+   */
   public void clear() throws IOException {
     long needed = position + 2L * SegmentFile.ENTRY_HEADER_BYTES + maxEntryBytes;
     if (Math.min(needed, bytes) > zeroedTo) {
@@ -130,12 +136,11 @@ public final class Runway implements AutoCloseable {
   }
 
   /**
-   * Follows the log. That Atomix has begun a new file is seen by the file, not by what would have
-   * fitted into the old one: after a cut to a file's end it no longer uses the rest of that file,
-   * though there is space.
+   * Advances the write position after an append. A new segment is detected by its file's existence,
+   * because after a truncation Atomix may start one although the previous segment has space.
    *
-   * @param entryBytes what was appended, without its header
-   * @throws IOException also if it cannot be where it should: then nothing is known to be free
+   * @param entryBytes the size of the appended entry, without its header
+   * @throws IOException if a new segment cannot be opened, or the position lies outside the segment
    */
   public void appended(int entryBytes) throws IOException {
     Path next = SegmentFiles.file(directory, prefix, number + 1);
@@ -156,7 +161,7 @@ public final class Runway implements AutoCloseable {
     }
   }
 
-  /** Where the next entry goes in the newest file, in bytes. */
+  /** Returns the byte offset of the next entry in the newest segment. */
   long position() {
     return position;
   }

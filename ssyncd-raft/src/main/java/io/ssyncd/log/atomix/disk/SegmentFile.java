@@ -10,26 +10,26 @@ import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file of the log as Atomix 3.1.12 writes it (JournalSegmentDescriptor,
- * MappedJournalSegmentWriter), read without Atomix, which at a damaged one fails with an exception
- * that names no file, or quietly takes what comes before for all there is.
+ * The result of scanning one log segment in the format of Atomix 3.1.12 (JournalSegmentDescriptor,
+ * MappedJournalSegmentWriter). Atomix's own reader is avoided, because on corruption it either
+ * throws without naming the file or silently ends the log.
  *
- * <pre>
- * header   version (4), id (8), first index (8), size (4), entries (4), updated (8), locked (1), to 64
- * entry    length (4), CRC-32 of the bytes (4), bytes; a length of 0 is the end
- * </pre>
+ * <p>With sizes in bytes, the header is {@code version (4), id (8), first index (8), size (4),
+ * entries (4), updated (8), locked (1), padding to 64}. An entry is {@code length (4), CRC-32 of
+ * the payload (4), payload}, and a length of 0 marks the end.
  *
- * @param path the file
- * @param firstIndex index of its first entry, or of the one to come; 0 if the header is damaged
- * @param lastIndex index of its last entry that can be read; {@code firstIndex - 1} if none can
- * @param endsAt offset of the byte after that entry
- * @param problem what is wrong there; null for a file that ends as it should
+ * @param path the segment file
+ * @param firstIndex the index of the first entry, or of the next entry in an empty segment; 0 if
+ *     the header is corrupt
+ * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
+ * @param endsAt the offset of the byte after that entry
+ * @param problem a description of the corruption at that offset, or null if there is none
  */
 record SegmentFile(
     Path path, long firstIndex, long lastIndex, long endsAt, @Nullable String problem) {
   static final int HEADER_BYTES = 64;
 
-  /** What comes before the bytes of an entry. */
+  /** The size of the length and checksum fields that precede each entry's payload. */
   static final int ENTRY_HEADER_BYTES = 2 * Integer.BYTES;
 
   private static final int VERSION = 1;
@@ -37,10 +37,10 @@ record SegmentFile(
   private static final int BUFFER_BYTES = 256 * 1024;
 
   /**
-   * Reads a file to the last entry that is whole.
+   * Scans a segment up to its last valid entry.
    *
-   * @param id what its name says
-   * @param maxEntryBytes a longer entry cannot be
+   * @param id the segment number from the file name
+   * @param maxEntryBytes the size above which an entry counts as corrupt
    */
   static SegmentFile read(Path path, long id, int maxEntryBytes) throws IOException {
     try (DataInputStream in =
@@ -118,12 +118,13 @@ record SegmentFile(
         index++;
       }
     } catch (EOFException e) {
-      // Full to less than an entry's header, or cut: what was promised tells which.
+      // The segment is either full or truncated. The startup check detects lost entries by
+      // comparing with the acknowledged index.
       return new SegmentFile(path, first, index, at, null);
     }
   }
 
-  /** Whether nothing in the file can be read, its header included. */
+  /** Returns whether the segment's header is corrupt, so that no entry can be read. */
   boolean unreadable() {
     return firstIndex == 0;
   }

@@ -10,17 +10,16 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** The files of a log in a directory, by number. */
+/** Locates the numbered log segment files in a directory. */
 public final class SegmentFiles {
   private static final String SUFFIX = ".log";
 
   private SegmentFiles() {}
 
   /**
-   * Lists them.
+   * Returns the segment files, sorted by segment number.
    *
-   * @param prefix with this and a dash the names of the files begin; a number and {@code .log}
-   *     follow
+   * @param prefix the prefix of the file names, which have the form {@code prefix-NUMBER.log}
    */
   public static NavigableMap<Long, Path> list(Path directory, String prefix) throws IOException {
     NavigableMap<Long, Path> files = new TreeMap<>();
@@ -37,15 +36,15 @@ public final class SegmentFiles {
     return files;
   }
 
-  /** The file of this number, whether or not it is there. */
+  /** Returns the path of the segment with this number. The file need not exist. */
   public static Path file(Path directory, String prefix, long number) {
     return directory.resolve(prefix + "-" + number + SUFFIX);
   }
 
   /**
-   * The newest, the one that is written to.
+   * Returns the newest segment, to which entries are appended.
    *
-   * @throws IOException also if there is none
+   * @throws IOException if the directory is unreadable or has no segment
    */
   static Map.Entry<Long, Path> newest(Path directory, String prefix) throws IOException {
     Map.Entry<Long, Path> newest = list(directory, prefix).lastEntry();
@@ -55,7 +54,7 @@ public final class SegmentFiles {
     return newest;
   }
 
-  /** Makes names that are new in a directory, and those that are gone, survive a loss of power. */
+  /** Syncs a directory, so that file creations, renames and deletions survive a power failure. */
   public static void syncDirectory(Path directory) throws IOException {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);

@@ -14,22 +14,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A small record that is replaced as a whole and survives a loss of power at any moment. The file
- * has two slots, each in a block of the disk of its own and with a checksum; they are written in
- * turn, so that the one that counts is never the one that is being written. Its size never changes:
- * a sync has no metadata to write.
+ * Stores a small value that is replaced atomically and survives a power failure at any moment. The
+ * file has two checksummed slots in separate disk blocks. They are written alternately, so a write
+ * never touches the current value. The file size never changes, so a sync writes no metadata.
  *
- * <pre>
- * slot   magic (4), sequence (8), length (2), record, CRC-32C of all before (4)
- * </pre>
+ * <p>With sizes in bytes, a slot is {@code magic (4), sequence (8), length (2), value, CRC-32C of
+ * the preceding bytes (4)}.
  *
  * <p>Not thread-safe.
  */
 public final class SlotFile implements AutoCloseable {
-  /** The largest record, in bytes. */
+  /** The maximum size of the stored value. */
   public static final int MAX_BYTES = 256;
 
-  /** Where the second slot begins; the file has twice this size. */
+  /** The size of one slot, and therefore the offset of the second slot. */
   static final int SLOT_BYTES = 4096;
 
   private static final int MAGIC = 0x73736c31;
@@ -51,10 +49,10 @@ public final class SlotFile implements AutoCloseable {
   }
 
   /**
-   * Opens a file, or makes it.
+   * Opens the file, and creates it if it is missing.
    *
-   * @param first what it holds if it is made now
-   * @throws LogRefusedException if it is there and neither slot can be read
+   * @param first the initial value of a newly created file
+   * @throws LogRefusedException if the file cannot be opened or both slots are corrupt
    */
   public static SlotFile open(Path file, byte[] first) throws LogRefusedException {
     try {
@@ -78,7 +76,10 @@ public final class SlotFile implements AutoCloseable {
     }
   }
 
-  /** Under another name first: a file of this name always has a slot that can be read. */
+  /**
+   * Creates the file under a temporary name and renames it, so that the final file always has a
+   * valid slot.
+   */
   private static void create(Path file, byte[] first) throws IOException {
     Path next = file.resolveSibling(file.getFileName() + ".next");
     ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
@@ -96,7 +97,8 @@ public final class SlotFile implements AutoCloseable {
     Slot second = read(channel, SLOT_BYTES);
     if (first == null || second == null) {
       Slot left = first == null ? second : first;
-      // The second slot is empty until the second write.
+      // One invalid slot is normal at sequence 1, because the second slot is empty until the second
+      // write.
       if (left != null && left.sequence != 1) {
         log.warn(
             "The file {} holds two copies of this member's Raft vote or last acknowledged log"
@@ -111,7 +113,7 @@ public final class SlotFile implements AutoCloseable {
   private static @Nullable Slot read(FileChannel channel, int at) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_BYTES + Integer.BYTES);
     while (bytes.hasRemaining() && channel.read(bytes, at + bytes.position()) > 0) {
-      // read on
+      // Keep reading until the buffer is full or the file ends.
     }
     bytes.flip();
     if (bytes.remaining() < HEADER_BYTES + Integer.BYTES || bytes.getInt() != MAGIC) {
@@ -154,7 +156,7 @@ public final class SlotFile implements AutoCloseable {
     }
   }
 
-  /** What it holds; not to be changed. */
+  /** Returns the current value. The caller must not modify the array. */
   byte[] record() {
     return record;
   }

@@ -8,16 +8,16 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whom this member voted for last, and in which term: one vote a term, also after a restart, also
- * for its own candidacy. Atomix forgets its vote as soon as it hears of a leader.
+ * Stores this member's last vote and its term. This enforces one vote per term across restarts,
+ * including votes for itself (Raft paper, section 5.2 and Figure 2). Atomix forgets its vote as
+ * soon as it learns of a leader.
  *
- * <p>Both slots of the file hold each vote, one after the other, so that damage to either one loses
- * none.
+ * <p>Each vote is written to both slots of the file, so that one corrupt slot cannot lose it.
  *
  * <p>Thread-safe.
  */
 public final class VoteLedger implements AutoCloseable {
-  /** The file's name in the log's directory. */
+  /** The name of the file in the log directory that stores the last vote. */
   public static final String FILE = "votes";
 
   private final SlotFile file;
@@ -35,30 +35,33 @@ public final class VoteLedger implements AutoCloseable {
   }
 
   /**
-   * Opens the ledger, or makes it.
+   * Opens the file with the last vote, and creates it if it is missing.
    *
-   * @throws LogRefusedException if it is damaged
+   * @throws LogRefusedException if the file is corrupt
    */
   public static VoteLedger open(Path directory) throws LogRefusedException {
     return new VoteLedger(SlotFile.open(directory.resolve(FILE), encode(0, "")));
   }
 
-  /** The term of the last vote; 0 if there was none. */
+  /** Returns the term of the last vote, or 0 if this member has never voted. */
   public synchronized long term() {
     return term;
   }
 
-  /** Whom this member voted for in a term; null if it did not, as far as it still knows. */
+  /**
+   * Returns the candidate that this member voted for in the term, or null if the last stored vote
+   * is not from that term.
+   */
   public synchronized @Nullable String vote(long inTerm) {
     return inTerm == term && !candidate.isEmpty() ? candidate : null;
   }
 
   /**
-   * Notes a vote before it is given.
+   * Stores a vote before it is granted.
    *
-   * @return true once it survives a loss of power; false if it must not be given: there was another
-   *     one in this term, or one in a later term
-   * @throws IOException if it could not be written: it must not be given either
+   * @return true once the vote is on disk; false if it must be refused, because this member voted
+   *     for another candidate in this term or voted in a later term
+   * @throws IOException if the write fails, in which case the vote must also be refused
    */
   public synchronized boolean cast(long inTerm, String forCandidate) throws IOException {
     if (inTerm == term && forCandidate.equals(candidate)) {

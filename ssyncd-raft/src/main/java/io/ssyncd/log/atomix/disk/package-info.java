@@ -1,7 +1,7 @@
 /**
- * What the log has promised and what its files hold: ledgers that survive a loss of power, and
- * checks of everything that is found at a start. Atomix writes the files of the log; this room
- * reads them, and knows nothing else of Atomix.
+ * Stores votes and acknowledgements durably, and verifies the Raft log at startup. Start with
+ * {@link io.ssyncd.log.atomix.disk.LogCheck}. Atomix writes the log segments; this package knows
+ * their format but does not depend on Atomix.
  *
  * <p>The files {@code votes} and {@code acknowledged} each have two checksummed slots that are
  * written alternately. A vote is written to both slots. The acknowledged index is lowered and

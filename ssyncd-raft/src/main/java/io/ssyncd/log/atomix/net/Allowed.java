@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who may connect: the members, from the addresses that their names stand for, and the ranges of
- * the configuration. Names are looked up on the resolver's thread when the members change, and at
- * most every few seconds when somebody unknown comes. Thread-safe.
+ * Decides which IP addresses may connect: those of the members, and the configured ranges. Host
+ * names are resolved on the resolver thread when the members change, and at most every few seconds
+ * when an unknown address connects. Thread-safe.
  */
 final class Allowed {
   private static final Logger log = LoggerFactory.getLogger(Allowed.class);
@@ -35,7 +35,7 @@ final class Allowed {
   private final Executor resolver;
   private final AtomicLong lookedUpAt = new AtomicLong(System.nanoTime() - LOOK_UP_NANOS);
 
-  /** What the members' hosts stood for when they were last looked up. */
+  /** The IP addresses of each member's host, from the last lookup. */
   private volatile Map<String, Set<InetAddress>> hosts = Map.of();
 
   Allowed(String self, List<AddressRange> ranges, Directory directory, Executor resolver) {
@@ -45,7 +45,10 @@ final class Allowed {
     this.resolver = resolver;
   }
 
-  /** What somebody is told whose address is nobody's; null if it may connect. */
+  /**
+   * Returns the rejection to send if the channel's remote address is not allowed, or null if it is
+   * allowed.
+   */
   @Nullable Welcome refusal(Channel channel) {
     InetAddress address = Channels.address(channel);
     return address != null && admits(address)
@@ -70,7 +73,8 @@ final class Allowed {
   }
 
   /**
-   * The members changed. Numbers need no looking up, and a name stands for what it did until then.
+   * Updates the allowed addresses from the member list. IP literals take effect immediately, and
+   * host names keep their previous addresses until the DNS lookup completes.
    */
   void lookUp() {
     hosts = hosts(Resolve.NUMERIC_ONLY);

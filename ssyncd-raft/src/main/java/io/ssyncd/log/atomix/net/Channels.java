@@ -6,16 +6,19 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import org.jspecify.annotations.Nullable;
 
-/** What we ask of channels, and do to them without waiting for it. */
+/** Non-blocking convenience methods for Netty channels. */
 final class Channels {
   private Channels() {}
 
-  /** The other end's address; null if the connection was gone before anybody asked. */
+  /**
+   * Returns the remote IP address, or null if it is unavailable because the connection has already
+   * closed.
+   */
   static @Nullable InetAddress address(Channel channel) {
     return channel.remoteAddress() instanceof InetSocketAddress remote ? remote.getAddress() : null;
   }
 
-  /** Closes; nobody needs to know when it is done. */
+  /** Closes the channel without waiting for the close to complete. */
   static void close(ChannelOutboundInvoker channel) {
     var unused = channel.close();
   }

@@ -6,7 +6,10 @@ import java.util.OptionalLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Warns of strangers, but not more than a few times in a minute: they may be many. Thread-safe. */
+/**
+ * Logs warnings about failed incoming connections. The warnings are rate-limited, because any host
+ * can trigger them. Thread-safe.
+ */
 final class Complaints {
   private static final Logger log = LoggerFactory.getLogger(Complaints.class);
 
@@ -16,7 +19,7 @@ final class Complaints {
   private final MinuteRation ration = new MinuteRation(MOST);
 
   /**
-   * @param self who complains
+   * @param self the local member's name, for log messages
    */
   Complaints(String self) {
     this.self = self;
@@ -35,7 +38,10 @@ final class Complaints {
         "A connection from {} to {} failed: {}.", channel.remoteAddress(), self, printable(what));
   }
 
-  /** What strangers send must not forge lines of the log. */
+  /**
+   * Truncates untrusted text and replaces its control characters, so that a peer cannot forge log
+   * lines.
+   */
   private static String printable(String text) {
     String cut = text.length() > 300 ? text.substring(0, 300) : text;
     return cut.replaceAll("\\p{Cntrl}", "?");

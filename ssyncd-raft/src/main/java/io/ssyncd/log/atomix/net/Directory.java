@@ -3,7 +3,10 @@ package io.ssyncd.log.atomix.net;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Who is a member now, and where; replaced as a whole when the members change. Thread-safe. */
+/**
+ * Holds the current members and their addresses. The map is replaced atomically when the membership
+ * changes. Thread-safe.
+ */
 final class Directory {
   private volatile Map<String, Identity.Endpoint> members;
 

@@ -8,15 +8,15 @@ import java.util.List;
 import java.util.function.BiConsumer;
 
 /**
- * Finds out whether who connects speaks TLS, as we do, or does not, as we don't; leaves the
- * pipeline if so. Otherwise says so in plain text, which a member in plain text reads and one with
- * TLS stumbles over, and closes.
+ * Checks from the first bytes of an incoming connection that both sides use TLS or both use plain
+ * text. On a match, this handler removes itself from the pipeline. On a mismatch, it sends a
+ * plain-text rejection and closes the connection; a TLS peer sees that as a protocol error.
  */
 final class FirstBytes extends ByteToMessageDecoder {
-  /** A record of the handshake, of any version of TLS (RFC 8446, 5.1). */
+  /** The first two bytes of a handshake record in any TLS version (RFC 8446, section 5.1). */
   private static final int TLS_HANDSHAKE = 0x1603;
 
-  /** Its type, version and length. */
+  /** The size of a TLS record header, which holds the type, version and length. */
   private static final int RECORD_HEADER = 5;
 
   private final boolean tls;
@@ -25,9 +25,9 @@ final class FirstBytes extends ByteToMessageDecoder {
   private boolean refused;
 
   /**
-   * @param tls whether we speak TLS
-   * @param onGreeting told when it speaks as we do
-   * @param onRefused told before the connection is closed
+   * @param tls whether this member uses TLS
+   * @param onGreeting called when the peer's protocol matches
+   * @param onRefused called with the reason before a mismatched connection is closed
    */
   FirstBytes(
       boolean tls, Runnable onGreeting, BiConsumer<ChannelHandlerContext, String> onRefused) {
@@ -72,7 +72,10 @@ final class FirstBytes extends ByteToMessageDecoder {
             .addListener(ChannelFutureListener.CLOSE);
   }
 
-  /** Nothing is computed for a handshake before its first record is whole. */
+  /**
+   * Returns whether the first TLS record has arrived completely. No CPU time is spent on the
+   * handshake until then.
+   */
   private static boolean hasRecord(ByteBuf in) {
     return in.readableBytes() >= RECORD_HEADER
         && in.readableBytes() - RECORD_HEADER >= in.getUnsignedShort(in.readerIndex() + 3);

@@ -5,13 +5,14 @@ import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
 
 /**
- * What flows after the greeting: {@code length(4) kind(1) id(8)}, then {@code subject(1+n) payload}
- * of a request or the payload of an answer; big-endian, the length without itself.
+ * A request or response that is sent after the handshake. The big-endian encoding is {@code
+ * length(4) kind(1) id(8)}, then {@code subject(1+n)} for a request, then the payload. The length
+ * field does not count itself.
  *
- * @param kind one of the constants
- * @param id names the request on its connection
- * @param subject of a request; empty in answers
- * @param payload the bytes
+ * @param kind the frame type, one of this class's constants
+ * @param id the request ID, which matches a response to its request
+ * @param subject selects the handler of a request; empty in a response
+ * @param payload the message body
  */
 record Frame(byte kind, long id, String subject, byte[] payload) {
   static final byte REQUEST = 1;
@@ -19,7 +20,10 @@ record Frame(byte kind, long id, String subject, byte[] payload) {
   static final byte NO_HANDLER = 3;
   static final byte FAILED = 4;
 
-  /** Largest frame without its length: Raft sends up to 32 KiB of entries and one more. */
+  /**
+   * The maximum frame size without the length field. An Atomix append carries up to 32 KiB of
+   * entries plus one further entry.
+   */
   static final int MAX_BYTES = 512 * 1024;
 
   static final int LENGTH_BYTES = 4;
@@ -42,7 +46,7 @@ record Frame(byte kind, long id, String subject, byte[] payload) {
     return new Frame(FAILED, id, "", text.getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Bytes on the wire without the length. */
+  /** Returns the encoded size in bytes, without the length field. */
   int size() {
     int size = HEADER_BYTES + payload.length;
     return kind == REQUEST ? size + 1 + subject.getBytes(StandardCharsets.UTF_8).length : size;
@@ -59,9 +63,9 @@ record Frame(byte kind, long id, String subject, byte[] payload) {
   }
 
   /**
-   * Reads a frame without its length.
+   * Decodes a frame whose length field has been stripped.
    *
-   * @throws IllegalArgumentException naming what is wrong
+   * @throws IllegalArgumentException if the frame is malformed
    */
   static Frame decode(ByteBuf in) {
     if (in.readableBytes() < HEADER_BYTES) {

@@ -12,37 +12,43 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Greets a member that we have connected to, and waits to be welcomed. With TLS the certificate has
- * to be that member's before a word is said.
+ * Performs the handshake on an outgoing connection to a member. With TLS, the peer's certificate
+ * must name that member before any data is sent.
  */
 final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
-  /** How long connecting and greeting may take together. */
+  /** The timeout for the handshake on a plain-text connection. */
   private static final long PLAIN_MILLIS = 1000;
 
-  /** With a handshake; the first one of a process is slow. */
+  /**
+   * The timeout for the handshake with TLS. It is longer because the first TLS handshake in a JVM
+   * is slow.
+   */
   private static final long TLS_MILLIS = 3000;
 
   /**
-   * What is said of it when our address was refused, which comes before anybody proves who it is:
-   * words of whoever answers are for members alone.
+   * The locally generated rejection for an address that the peer does not allow. The peer is not
+   * authenticated at that point, so its own text is not trusted.
    */
   private static final Welcome NO_MEMBERS_ADDRESS =
       Welcome.stranger(
           "the peer does not accept this host's address, which is neither in the peer's member list"
               + " nor in the peer's cluster.allow setting");
 
-  /** What comes of it. Called on the channel's thread. */
+  /** Receives the result of the handshake. Called on the channel's event loop. */
   interface End {
-    /** The other end is the member: what follows are frames, and their handlers are to be added. */
+    /**
+     * Called when the handshake succeeds. The listener must add the handlers for the frames that
+     * follow.
+     */
     void welcomed(Channel channel);
 
-    /** We do not talk to the other end, as an operator should know. */
+    /** Called when this member aborts the handshake, with a reason for the operator. */
     void refused(String why);
 
-    /** The other end does not talk to us, as an operator should know. */
+    /** Called when the peer rejects the handshake. */
     void unwelcome(Welcome answer);
 
-    /** The connection is gone before that. */
+    /** Called when the connection closes before the handshake has succeeded. */
     void lost(Channel channel, String why);
   }
 
@@ -64,7 +70,7 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
     this.end = end;
   }
 
-  /** Puts the handlers into a new channel. */
+  /** Adds the handshake handlers to a new channel's pipeline. */
   void install(Channel channel) {
     if (tls != null) {
       channel.pipeline().addLast("tls", tls.client(channel.alloc()));
@@ -171,8 +177,9 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!welcome.ok()) {
-      // That our cluster is no more is believed of a member alone: operators are told to empty the
-      // directory. It proves before it refuses, but where the keys differ or the address is wrong.
+      // Only an authenticated peer may report that this cluster no longer exists, because operators
+      // are then told to empty the data directory. A real member authenticates before it rejects,
+      // unless the keys differ or the address is not allowed.
       boolean believed = exchange == null || exchange.proved();
       Welcome unproved =
           welcome.toStranger() ? NO_MEMBERS_ADDRESS : Welcome.refused(welcome.text());
@@ -193,11 +200,13 @@ final class Greeting extends SimpleChannelInboundHandler<ByteBuf> {
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     if (done) {
-      // The failure of a handshake comes twice.
+      // The result was already reported. Netty signals a TLS handshake failure both as an event and
+      // as an exception.
       return;
     }
     if (tls != null && TlsFailure.is(cause)) {
-      // With TLS 1.3 a member learns only after its own handshake that it was refused.
+      // With TLS 1.3, the client learns that its certificate was rejected only after its own
+      // handshake has completed.
       failed(context, cause);
       return;
     }

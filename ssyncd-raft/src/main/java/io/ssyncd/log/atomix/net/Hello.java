@@ -5,30 +5,30 @@ import io.netty.buffer.ByteBufAllocator;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The greeting of the member that connects: {@code length(2) magic(4) version(1) cluster(1+n)
- * from(1+n) to(1+n)}, big-endian, names in UTF-8. Where members share a key it has the form of
- * {@link KeyExchange}.
+ * The first message on a connection, sent by the connecting member. The big-endian encoding is
+ * {@code length(2) magic(4) version(1) cluster(1+n) from(1+n) to(1+n)}, with names in UTF-8. With a
+ * shared key, the format of {@link KeyExchange} is used instead.
  *
- * @param cluster the cluster it believes to speak in
- * @param from its own name
- * @param to the member it believes to speak to
+ * @param cluster the sender's cluster name
+ * @param from the sender's member name
+ * @param to the name of the member that the sender expects to reach
  */
 record Hello(String cluster, String from, String to) {
   static final int MAGIC = 0x73737964;
   static final byte VERSION = 1;
 
-  /** Longest greeting or answer, its length excluded. */
+  /** The maximum size of a handshake message, without its length field. */
   static final int MAX_BYTES = 6 + 3 * (1 + Identity.MAX_NAME_BYTES) + KeyExchange.NONCE_BYTES;
 
   /**
-   * Of somebody who does not know the cluster yet, nor who is at the address; see {@link
-   * Introductions}.
+   * Creates the handshake of a host that wants to join, and knows neither the cluster's nor the
+   * peer's name. See {@link Introductions}.
    */
   static Hello ofStranger(String name) {
     return new Hello("", name, "");
   }
 
-  /** Whether it is a stranger's. */
+  /** Returns whether the handshake comes from a host that wants to join the cluster. */
   boolean isStrangers() {
     return cluster.isEmpty() && to.isEmpty();
   }
@@ -43,9 +43,9 @@ record Hello(String cluster, String from, String to) {
   }
 
   /**
-   * Reads a greeting without its length.
+   * Decodes a handshake whose length field has been stripped.
    *
-   * @throws IllegalArgumentException naming what is wrong
+   * @throws IllegalArgumentException if the handshake is malformed
    */
   static Hello decode(ByteBuf in) {
     readPreamble(in);

@@ -3,14 +3,14 @@ package io.ssyncd.log.atomix.net;
 import java.util.Map;
 
 /**
- * Who a transport is and whom it knows.
+ * The local member's identity and the initial member addresses for a transport.
  *
  * @param cluster the cluster's name
- * @param self this member's name, one of {@code members}
- * @param members all members by name
+ * @param self this member's name, a key of {@code members}
+ * @param members the addresses of all members, by name
  */
 public record Identity(String cluster, String self, Map<String, Endpoint> members) {
-  /** Longest name of a cluster or a member, in bytes of UTF-8. */
+  /** The maximum length of a cluster or member name in UTF-8 bytes. */
   public static final int MAX_NAME_BYTES = 255;
 
   public Identity {
@@ -23,10 +23,10 @@ public record Identity(String cluster, String self, Map<String, Endpoint> member
   }
 
   /**
-   * Where a member listens.
+   * The address on which a member listens.
    *
-   * @param host a name or an address
-   * @param port 1 to 65535
+   * @param host a host name or IP address
+   * @param port the TCP port, from 1 to 65535
    */
   public record Endpoint(String host, int port) {}
 

@@ -21,13 +21,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One connection that somebody made to us: first the greeting, then requests. Whoever does not
- * greet in time, or not as a configured member of this cluster, is told why and dropped.
+ * Handles one incoming connection: first the handshake, then requests. The connection is closed if
+ * the handshake times out or does not come from a member of this cluster.
  */
 final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
   private static final Logger log = LoggerFactory.getLogger(Incoming.class);
 
-  /** With TLS this includes the handshake; the first one of a process is slow. */
+  /**
+   * The handshake timeout. It includes the TLS handshake, which is slow the first time in a JVM.
+   */
   private static final long GREETING_MILLIS = 3000;
 
   private final Identity identity;
@@ -69,7 +71,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
     this.key = proofs.key();
   }
 
-  /** Puts the handlers into a new channel. */
+  /** Adds the handshake and request handlers to a new channel's pipeline. */
   void install(Channel channel) {
     channel
         .pipeline()
@@ -98,7 +100,8 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
                   if (refused) {
                     Channels.close(context);
                   } else if (tls != null && certified == null) {
-                    // Closing fails the handshake, which is not to be said as well.
+                    // Report the timeout as the TLS failure, so that the failure caused by closing
+                    // the channel is not logged as well.
                     unsafe(context, TlsFailure.late(GREETING_MILLIS));
                   } else if (from == null) {
                     drop(context, "the peer sent no handshake within " + GREETING_MILLIS + " ms");
@@ -166,7 +169,10 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
   private void greeted(ChannelHandlerContext context, Hello hello) {
     Introductions open = introductions.get();
     if (open != null && hello.isStrangers()) {
-      refused = true; // its time is up when a member's would be; nobody complains
+      refused =
+          true; // Setting the flag above makes the handshake timer close this join connection
+                // without logging
+      // a warning.
       context.pipeline().replace("split", "frames", frames());
       var unused = context.writeAndFlush(Welcome.OK.encode(context.alloc()));
       context
@@ -215,7 +221,8 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
               + hello.cluster();
       return introductions.get() == null ? Welcome.refused(why) : Welcome.ended(why);
     }
-    // Without strangers to introduce, the door has looked at the address.
+    // Unless join requests are enabled, the transport has already checked the address when it
+    // accepted the connection.
     Welcome nobodys = introductions.get() == null ? null : allowed.refusal(channel);
     if (nobodys != null) {
       counters.notAllowed.increment();
@@ -254,7 +261,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!directory.knows(who)) {
-      // Removed while it was connected: it hears why when it connects again.
+      // The peer was removed while it was connected. It receives the reason when it reconnects.
       drop(context, who + " is no longer a member of this cluster");
       return;
     }
@@ -314,7 +321,7 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!channel.isWritable()) {
-      // The asker does not read: its request runs out.
+      // The requester is not reading responses. Drop this one and let the request time out.
       counters.fullLinks.increment();
       return;
     }
@@ -330,7 +337,8 @@ final class Incoming extends SimpleChannelInboundHandler<ByteBuf> {
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     if (refused) {
-      // Said already: the failure of a handshake comes twice.
+      // The failure was already logged. Netty signals a TLS handshake failure both as an event and
+      // as an exception.
       return;
     }
     if (tls != null && TlsFailure.is(cause)) {

@@ -4,21 +4,21 @@ import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Hears those who do not know the cluster yet and want to be members. They have proved that they
- * hold the shared key, if there is one, and nothing else. Called on network threads: must not
- * block.
+ * Handles join requests from hosts that are not members yet. The hosts are unauthenticated, except
+ * that they have proved possession of the shared key if one is configured. Called on network
+ * threads, so it must not block.
  */
 @FunctionalInterface
 public interface Introductions {
-  /** What a stranger's request is called. */
+  /** The message subject of a join request. */
   String SUBJECT = "ssyncd-introduce";
 
   /**
-   * Answers.
+   * Handles a join request, and returns the encoded response.
    *
-   * @param name how it calls itself
-   * @param at the address of ours that it came to
-   * @param request what it says
+   * @param name the name that the host sent in its handshake
+   * @param at the local address to which the host connected
+   * @param request the encoded join request
    */
   CompletableFuture<byte[]> introduced(String name, InetSocketAddress at, byte[] request);
 }

@@ -8,8 +8,9 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets nobody in who does not prove that it holds the shared key; see {@link KeyExchange}. What it
- * lets in it hands on as a greeting without the key, and leaves the pipeline.
+ * Rejects incoming connections that cannot prove possession of the shared key, see {@link
+ * KeyExchange}. After a successful proof, it passes a plain handshake to the next handler and
+ * removes itself from the pipeline.
  */
 final class KeyDoor extends SimpleChannelInboundHandler<ByteBuf> {
   private final SharedKey key;
@@ -18,7 +19,7 @@ final class KeyDoor extends SimpleChannelInboundHandler<ByteBuf> {
   private KeyExchange.@Nullable Accepting exchange;
 
   /**
-   * @param refuse answers, and closes the connection
+   * @param refuse sends a rejection and closes the connection
    */
   KeyDoor(SharedKey key, NetCounters counters, BiConsumer<ChannelHandlerContext, Welcome> refuse) {
     this.key = key;

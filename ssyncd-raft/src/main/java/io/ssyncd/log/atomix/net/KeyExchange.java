@@ -8,21 +8,21 @@ import java.security.SecureRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The greeting of members that share a key: each proves that it holds it, over what the other has
- * just drawn, without showing it. All messages are {@code length(2) magic(4) version(1) = 2
- * kind(1)}, then by kind, big-endian:
+ * The mutual challenge-response handshake for members with a shared key. Each message starts with
+ * {@code length(2) magic(4) version(1) = 2 kind(1)}, big-endian. The sequence is:
  *
- * <pre>
- * 1 hello, of who connects:   cluster(1+n) from(1+n) to(1+n) nonce(32)
- * 2 nonce, the answer:        nonce(32)
- * 3 proof, of who connects:   HMAC-SHA256(32) of "ssyncd: I connect", cluster, from, to, both nonces
- * 3 proof, the answer:        the same of "ssyncd: I accept", before the {@link Welcome}
- * </pre>
+ * <ul>
+ *   <li>Client, kind 1 (hello): {@code cluster(1+n) from(1+n) to(1+n) nonce(32)}
+ *   <li>Server, kind 2 (nonce): {@code nonce(32)}
+ *   <li>Client, kind 3 (proof): the 32-byte HMAC-SHA256 of "ssyncd: I connect", the cluster, both
+ *       member names and both nonces
+ *   <li>Server, kind 3 (proof): the same with "ssyncd: I accept", followed by the {@link Welcome}
+ * </ul>
  *
- * <p>Who connects proves first: who is asked has nothing to guess a key by for a stranger. The two
- * proofs differ by who makes them, so that none can be sent back, and name the members and the
- * cluster, so that none is good elsewhere. What follows is neither hidden nor signed: whoever can
- * change packets on their way can do so once two members have greeted. For that there is TLS.
+ * <p>The client proves first, so an unauthenticated client gets no material for guessing the key
+ * offline. The different labels prevent reflection, and the names prevent reuse for other members
+ * or clusters. Later traffic is neither encrypted nor signed, so only TLS protects against an
+ * attacker who can modify packets.
  */
 final class KeyExchange {
   static final byte VERSION = 2;
@@ -37,7 +37,7 @@ final class KeyExchange {
 
   private KeyExchange() {}
 
-  /** Whether a greeting or an answer, without its length, is of this exchange. */
+  /** Returns whether a message, without its length field, belongs to the shared-key handshake. */
   static boolean isOne(ByteBuf in) {
     return in.readableBytes() >= 5
         && in.getInt(in.readerIndex()) == Hello.MAGIC
@@ -99,7 +99,7 @@ final class KeyExchange {
         accepts);
   }
 
-  /** The end that connects. Used by one thread. */
+  /** The connecting side of the shared-key handshake. Not thread-safe. */
   static final class Connecting {
     private final SharedKey key;
     private final Hello hello;
@@ -121,10 +121,10 @@ final class KeyExchange {
     }
 
     /**
-     * Takes an answer that {@link #isOne}.
+     * Processes the server's nonce or proof.
      *
-     * @return what to send next; null if nothing
-     * @throws IllegalArgumentException if it makes no sense at this point
+     * @return the next message to send, or null if there is none
+     * @throws IllegalArgumentException if the message is malformed or out of sequence
      */
     @Nullable ByteBuf answered(ByteBuf in, ByteBufAllocator allocator) {
       byte[] nonce = theirs;
@@ -140,13 +140,13 @@ final class KeyExchange {
       return null;
     }
 
-    /** Whether the other end has proved that it holds the key. */
+    /** Returns whether the peer has proved that it has the shared key. */
     boolean proved() {
       return proved;
     }
   }
 
-  /** The end that is connected to. Used by one thread. */
+  /** The accepting side of the shared-key handshake. Not thread-safe. */
   static final class Accepting {
     private final SharedKey key;
     private final Hello hello;
@@ -154,9 +154,9 @@ final class KeyExchange {
     private final byte[] mine = draw();
 
     /**
-     * Takes the greeting.
+     * Parses the client's first handshake message.
      *
-     * @throws IllegalArgumentException naming what is wrong with it
+     * @throws IllegalArgumentException if the message is malformed
      */
     Accepting(SharedKey key, ByteBuf in) {
       this.key = key;
@@ -173,7 +173,7 @@ final class KeyExchange {
       return message(allocator, NONCE, mine);
     }
 
-    /** Whether this proves that the other end holds the key. */
+    /** Returns whether the message contains a valid proof that the client has the shared key. */
     boolean proves(ByteBuf in) {
       expect(in, PROOF);
       byte[] shown = last(in, SharedKey.PROOF_BYTES);

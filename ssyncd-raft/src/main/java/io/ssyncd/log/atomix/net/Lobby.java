@@ -13,17 +13,20 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections that others made to us, bounded so that no flood of them keeps a member out. A
- * member speaks as soon as it is connected, and its greeting may take long, with TLS: so those that
- * have said nothing make place for each other, and those that greet for each other. Who has to go
- * is of an address with most of them: who has been silent longest, or any that greets. And a member
- * needs one connection, two while it reconnects. Thread-safe.
+ * Limits incoming connections, so that a connection flood cannot lock out a member. Connections
+ * that have sent nothing and connections in the handshake have separate limits. When a limit is
+ * reached, a connection from the address with the most connections is evicted: the oldest silent
+ * one, or a random one in the handshake. Each member has its own limit too, and normally needs one
+ * connection, or two while it reconnects. Thread-safe.
  */
 final class Lobby {
-  /** How many may be open that have said nothing, and how many that have not greeted yet. */
+  /**
+   * The limit on connections that have sent nothing yet, and separately on connections in the
+   * handshake.
+   */
   static final int MOST_UNKNOWN = 64;
 
-  /** How many may be open of one member. */
+  /** The maximum number of open connections from one member. */
   static final int MOST_OF_ONE = 4;
 
   private final NetCounters counters;
@@ -37,12 +40,12 @@ final class Lobby {
     this.complaints = complaints;
   }
 
-  /** Takes a new one. */
+  /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void enter(Channel channel) {
     makeWay(seat(channel, silent));
   }
 
-  /** It has begun to speak. */
+  /** Moves a connection to the handshake stage when its first bytes arrive. */
   void speaks(Channel channel) {
     makeWay(begin(channel));
   }
@@ -59,7 +62,8 @@ final class Lobby {
       Long most = Collections.max(byAddress.values());
       List<Channel> oldestFirst =
           room.stream().filter(one -> most.equals(byAddress.get(address(one)))).toList();
-      // A member speaks at once. How long it greets depends on the host, so any may stay.
+      // A real member sends data immediately, so evict the oldest silent connection. Handshake
+      // times vary by host, so evict a random connection at that stage.
       int place = room == silent ? 0 : ThreadLocalRandom.current().nextInt(oldestFirst.size());
       drawn = oldestFirst.get(place);
       room.remove(drawn);
@@ -84,7 +88,10 @@ final class Lobby {
     }
   }
 
-  /** It is a member's; the one that has to go for it is returned. */
+  /**
+   * Assigns a connection to a member after its handshake. Returns the connection that the caller
+   * must close to respect the limits, or null.
+   */
   synchronized @Nullable Channel greeted(Channel channel, String member) {
     if (!greeting.remove(channel)) {
       return channel;
@@ -94,14 +101,14 @@ final class Lobby {
     return all.size() > MOST_OF_ONE ? all.removeFirst() : null;
   }
 
-  /** It is closed. */
+  /** Stops tracking a closed connection. */
   synchronized void left(Channel channel) {
     silent.remove(channel);
     greeting.remove(channel);
     known.values().forEach(all -> all.remove(channel));
   }
 
-  /** All that are open. */
+  /** Returns all open incoming connections. */
   synchronized List<Channel> all() {
     List<Channel> all = new ArrayList<>(silent);
     all.addAll(greeting);

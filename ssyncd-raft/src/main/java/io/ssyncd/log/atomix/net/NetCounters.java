@@ -4,51 +4,54 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.LongAdder;
 
-/** How often the transport reached one of its bounds or refused somebody. */
+/** Counts rejected connections, timeouts and other transport events for metrics. */
 public final class NetCounters {
-  /** Connections refused or dropped before or in their greeting. */
+  /** Incoming connections that were rejected or dropped before their handshake completed. */
   final LongAdder strangers = new LongAdder();
 
-  /** Connections refused because they came from an address that is not allowed. */
+  /** Connections rejected because their source address is not allowed. */
   final LongAdder notAllowed = new LongAdder();
 
-  /** Connections dropped for a frame that is too large or makes no sense. */
+  /** Connections dropped because of an oversized or malformed frame. */
   final LongAdder badFrames = new LongAdder();
 
-  /** Connections closed because a newer one took the place, of a stranger or of its member. */
+  /** Connections evicted by a newer one because a connection limit was reached. */
   final LongAdder tooManyConnections = new LongAdder();
 
-  /** Requests that were not sent because too many waited. */
+  /** Messages that were not sent because the request queue or the send buffer was full. */
   final LongAdder fullLinks = new LongAdder();
 
-  /** Requests that were not answered in time. */
+  /** Requests that timed out without a response. */
   final LongAdder timeouts = new LongAdder();
 
-  /** Connections made to other members. */
+  /** Outgoing connections established to other members. */
   final LongAdder connects = new LongAdder();
 
-  /** Handshakes of TLS that failed, on either side. */
+  /** Failed TLS handshakes, both incoming and outgoing. */
   final LongAdder tlsFailures = new LongAdder();
 
-  /** Certificates that name somebody else than they should. */
+  /** Peer certificates that named an unexpected member or cluster. */
   final LongAdder wrongNames = new LongAdder();
 
-  /** Greetings without the shared key, or with another one, on either side. */
+  /** Handshakes that failed because either side had a missing or different shared key. */
   final LongAdder wrongKeys = new LongAdder();
 
-  /** Connections in plain text where TLS is spoken, or the other way round. */
+  /** Connections rejected because only one side used TLS. */
   final LongAdder mixedTransports = new LongAdder();
 
-  /** Open connections closed because the certificate has expired or its CA is trusted no longer. */
+  /**
+   * Established connections closed because the peer's certificate expired or its CA is no longer
+   * trusted.
+   */
   final LongAdder outdatedCertificates = new LongAdder();
 
-  /** Times that changed certificate files were taken. */
+  /** Successful reloads of changed certificate files. */
   final LongAdder tlsRenewals = new LongAdder();
 
-  /** Times that changed certificate files could not be used. */
+  /** Failed reloads of changed certificate files. */
   final LongAdder tlsRenewalFailures = new LongAdder();
 
-  /** The counts by name. */
+  /** Returns the current counter values by metric name. */
   public Map<String, Long> snapshot() {
     Map<String, Long> counts = new LinkedHashMap<>();
     counts.put("strangers", strangers.sum());

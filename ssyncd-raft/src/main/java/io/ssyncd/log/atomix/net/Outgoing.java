@@ -25,27 +25,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Our requests to one member, over a connection that is made when it is needed and dropped when
- * nothing came back over it for as long as a request may take. Thread-safe.
+ * Sends requests to one member. The connection is opened on demand, and closed if nothing arrives
+ * on it for a full request timeout. Thread-safe.
  */
 final class Outgoing {
   private static final Logger log = LoggerFactory.getLogger(Outgoing.class);
 
-  /** How many requests may be unanswered. */
+  /** The maximum number of outstanding requests to one member. */
   static final int MAX_PENDING = 1024;
 
-  /** The shortest time between two attempts to connect. */
+  /** The minimum time between two connection attempts. */
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   /**
-   * The same, while the connection that there is works: it shows a certificate that is replaced.
+   * The minimum time between attempts to replace a working connection that still uses this member's
+   * previous certificate.
    */
   private static final long RENEW_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** How long the connection before may still bring answers. */
+  /** How long a replaced connection stays open to receive outstanding responses. */
   private static final long RETIRE_MILLIS = 5000;
 
-  /** How many reasons of refusal are written before the next connection. */
+  /**
+   * The maximum number of distinct handshake failure reasons that are logged until a connection
+   * succeeds.
+   */
   private static final int MOST_WARNINGS = 8;
 
   private final Identity identity;
@@ -135,7 +139,10 @@ final class Outgoing {
     return one.answer();
   }
 
-  /** Begins to connect, unless that has begun; false if it is too early to try again. */
+  /**
+   * Starts a connection attempt unless one is in progress. Returns false if this object is closed
+   * or the last attempt was too recent.
+   */
   private boolean connect(long now) {
     if (connecting) {
       return true;
@@ -155,7 +162,7 @@ final class Outgoing {
     }
   }
 
-  /** On a thread of its own, because resolving a name may block for seconds. */
+  /** Runs on the resolver thread, because a DNS lookup may block for seconds. */
   private void resolveAndConnect() {
     Identity.Endpoint where = directory.where(to);
     if (where == null) {
@@ -178,7 +185,7 @@ final class Outgoing {
                   done -> {
                     blockedByLoopback = confined && !done.isSuccess();
                     if (!done.isSuccess()) {
-                      // What it said last may no longer be so.
+                      // The peer is unreachable, so its last rejection may be out of date.
                       refusals.forget(to);
                       failed(
                           confined
@@ -198,14 +205,17 @@ final class Outgoing {
     return tls == null ? 0 : tls.generation();
   }
 
-  /** Our own address, by which the others know us, whatever way leads to them. */
+  /**
+   * Returns this member's configured address as the source address, because peers allow connections
+   * by address. Returns null for a wildcard address.
+   */
   private @Nullable InetSocketAddress from() throws UnknownHostException {
     Identity.Endpoint here = Objects.requireNonNull(identity.members().get(identity.self()));
     InetAddress address = InetAddress.getByName(here.host());
     return address.isAnyLocalAddress() ? null : new InetSocketAddress(address, 0);
   }
 
-  /** The member listens elsewhere from now on. */
+  /** Closes the connection, so that the next request connects to the member's new address. */
   void moved() {
     Channel open;
     synchronized (lock) {
@@ -216,12 +226,14 @@ final class Outgoing {
     }
   }
 
-  /** The attempt or the connection failed: so does all that waits for it. */
+  /**
+   * Fails all pending requests after a connection attempt has failed or the connection has closed.
+   */
   private void failed(String why) {
     synchronized (lock) {
       connecting = false;
       if (ready && !closed && channel != null && channel.isActive()) {
-        // It was to be replaced, and is not.
+        // Only the attempt to replace the connection failed. The existing connection still works.
         return;
       }
       ready = false;
@@ -260,7 +272,7 @@ final class Outgoing {
     pending.all().forEach(one -> write(made, one));
   }
 
-  /** Answers may still come over it, requests go over the new one. */
+  /** Closes a replaced connection after a delay, so that outstanding responses can still arrive. */
   private static void retire(Channel before) {
     var unused =
         before
@@ -283,19 +295,25 @@ final class Outgoing {
     var unused = open.writeAndFlush(one.frame().encode(open.alloc()));
   }
 
-  /** Returns whether the last attempt failed between a loopback address and a network address. */
+  /**
+   * Returns whether the last connection attempt failed while this member used a loopback address to
+   * reach a remote host.
+   */
   boolean isBlockedByLoopback() {
     return blockedByLoopback;
   }
 
-  /** Why there is no connection; null while there is one. */
+  /** Returns why the member is not connected, or null if it is connected. */
   @Nullable String failure() {
     synchronized (lock) {
       return ready ? null : lastFailure;
     }
   }
 
-  /** Fails what is overdue; called every few hundredths of a second. */
+  /**
+   * Fails overdue requests, closes an unresponsive connection, and reconnects after a certificate
+   * renewal. Called every 25 ms.
+   */
   void sweep() {
     long now = System.nanoTime();
     boolean silent = pending.sweep(now, heardAt);
@@ -313,7 +331,7 @@ final class Outgoing {
     }
   }
 
-  /** Closes the connection if the other end's certificate would not be accepted any more. */
+  /** Closes the connection if the peer's certificate would no longer be accepted. */
   void look(Tls secured) {
     Channel open;
     synchronized (lock) {
@@ -380,7 +398,7 @@ final class Outgoing {
     }
   }
 
-  /** What comes of an attempt to connect. */
+  /** Handles the handshake result of one connection attempt. */
   private final class Attempt implements Greeting.End {
     @Override
     public void welcomed(Channel made) {
@@ -424,7 +442,7 @@ final class Outgoing {
     }
   }
 
-  /** Takes the answers to our requests. */
+  /** Decodes response frames and completes the matching pending requests. */
   private final class Answers extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {

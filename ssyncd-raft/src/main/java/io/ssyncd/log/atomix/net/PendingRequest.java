@@ -4,13 +4,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * A request that has no answer yet.
+ * A request that is waiting for its response.
  *
- * @param frame what was asked
- * @param sentAt when, by {@link System#nanoTime}
- * @param deadline until when an answer counts
- * @param written set by whoever writes it: both the asker and the new connection may want to
- * @param answer completed once, by whoever removes the request from the table
+ * @param frame the request frame
+ * @param sentAt the {@link System#nanoTime} at which the request was submitted
+ * @param deadline the {@link System#nanoTime} at which the request times out
+ * @param written prevents a double send, because the caller and a newly opened connection may both
+ *     try to write the frame
+ * @param answer completed by the thread that removes the request from {@link PendingRequests}
  */
 record PendingRequest(
     Frame frame,

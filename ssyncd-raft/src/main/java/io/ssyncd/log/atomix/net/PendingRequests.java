@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The unanswered requests to one member, by id. Thread-safe. */
+/** The outstanding requests to one member, by request ID. Thread-safe. */
 final class PendingRequests {
   private final String to;
   private final NetCounters counters;
@@ -41,7 +41,7 @@ final class PendingRequests {
     return request;
   }
 
-  /** Takes a request out; null if somebody else did. */
+  /** Removes and returns a request, or returns null if it was already removed. */
   @Nullable PendingRequest remove(long id) {
     return pending.remove(id);
   }
@@ -50,7 +50,7 @@ final class PendingRequests {
     return pending.values();
   }
 
-  /** Fails one, if it is still there. */
+  /** Fails a request if it is still pending. */
   void fail(PendingRequest request, Throwable why) {
     if (pending.remove(request.frame().id()) != null) {
       request.answer().completeExceptionally(why);
@@ -62,10 +62,11 @@ final class PendingRequests {
   }
 
   /**
-   * Fails those whose time is over.
+   * Fails the requests whose deadline has passed.
    *
-   * @param heardAt when anything was heard from the member last
-   * @return whether one of them was sent after that: the connection may be dead
+   * @param heardAt the {@link System#nanoTime} of the last frame received from the member
+   * @return whether nothing has arrived since a failed request was sent, which suggests a dead
+   *     connection
    */
   boolean sweep(long now, long heardAt) {
     boolean silent = false;

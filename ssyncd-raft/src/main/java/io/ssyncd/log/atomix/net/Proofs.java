@@ -4,14 +4,14 @@ import io.ssyncd.log.SharedKey;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How members prove to each other who they are.
+ * The means by which members authenticate each other.
  *
- * @param tls by certificates; null in plain text
- * @param key by a key that they share; null if they share none
+ * @param tls the TLS context, or null for plain text
+ * @param key the shared key, or null if none is configured
  */
 record Proofs(@Nullable Tls tls, @Nullable SharedKey key) {
   static final Proofs NONE = new Proofs(null, null);
 
-  /** Where an operator names the key. */
+  /** The names of the shared key's setting and flag, for error messages. */
   static final String KEY_FILE = "cluster.key-file (--key-file in pair mode)";
 }

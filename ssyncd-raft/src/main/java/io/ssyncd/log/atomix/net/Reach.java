@@ -1,17 +1,20 @@
 package io.ssyncd.log.atomix.net;
 
-/** Which member hears which: the network as tests bend it. What does not pass is lost silently. */
+/**
+ * Lets tests simulate network partitions and delays between members. Blocked messages are dropped
+ * silently.
+ */
 @FunctionalInterface
 public interface Reach {
-  /** Everybody hears everybody. */
+  /** Delivers all messages without delay, as in production. */
   Reach ALL = (from, to) -> true;
 
-  /** Whether a message of one member arrives at another. */
+  /** Returns whether a message from one member is delivered to another. */
   boolean passes(String from, String to);
 
   /**
-   * How long a message that has arrived waits before it is read, in milliseconds; those that wait
-   * less overtake it.
+   * Returns the simulated delay in milliseconds before a received message is processed. Different
+   * delays can reorder messages.
    */
   default long delayMillis(String from, String to) {
     return 0;

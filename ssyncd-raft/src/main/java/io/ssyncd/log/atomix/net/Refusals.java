@@ -4,7 +4,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Which members said last that we are none of them, and how they said it. Thread-safe. */
+/**
+ * Tracks the peers whose latest handshake response rejected this host as a non-member. Thread-safe.
+ */
 final class Refusals {
   private final Map<String, Welcome> byMember = new TreeMap<>();
 
@@ -12,12 +14,18 @@ final class Refusals {
     byMember.put(member, answer);
   }
 
-  /** It welcomed us, or is no member any more. */
+  /**
+   * Discards a peer's rejection, because the peer has accepted a connection, is unreachable or was
+   * removed.
+   */
   synchronized void forget(String member) {
     byMember.remove(member);
   }
 
-  /** One of them with its words; null if there is none. */
+  /**
+   * Describes one peer's rejection for the operator, or returns null if no peer has rejected this
+   * host.
+   */
   synchronized @Nullable String any() {
     return byMember.entrySet().stream()
         .findFirst()
@@ -25,7 +33,7 @@ final class Refusals {
         .orElse(null);
   }
 
-  /** Whether one of them said that our cluster is no more. */
+  /** Returns whether any peer reported that this member's cluster no longer exists. */
   synchronized boolean gone() {
     return byMember.values().stream().anyMatch(Welcome::toGone);
   }

@@ -2,15 +2,18 @@ package io.ssyncd.log.atomix.net;
 
 import java.util.concurrent.CompletableFuture;
 
-/** Answers requests of one subject. Called on a network thread: must not block. */
+/**
+ * Handles the incoming requests with one message subject. Called on a network thread, so it must
+ * not block.
+ */
 @FunctionalInterface
 public interface RequestHandler {
   /**
-   * Answers a request.
+   * Handles one request.
    *
-   * @param from the member that asks, as it greeted
-   * @param payload its bytes; the callee may keep them
-   * @return the answer; a failure is told to the asker as text
+   * @param from the requesting member's name from its handshake
+   * @param payload the request body, which the handler may retain
+   * @return the response body; a failure is sent to the requester as text
    */
   CompletableFuture<byte[]> on(String from, byte[] payload);
 }

@@ -6,7 +6,10 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import java.net.InetSocketAddress;
 
-/** Takes the one request of somebody who introduces itself, answers it, and closes. */
+/**
+ * Handles the single join request on a connection from a non-member, sends the response, and closes
+ * the connection.
+ */
 final class StrangersDoor extends SimpleChannelInboundHandler<ByteBuf> {
   private final Introductions introductions;
   private final String name;

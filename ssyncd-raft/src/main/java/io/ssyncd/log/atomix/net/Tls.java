@@ -35,9 +35,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What this member shows and whom it trusts, with the JDK's TLS: both sides show a certificate, or
- * there is no connection. The files are looked at again while the member runs; new ones are for the
- * connections that come, and the old ones stay if the new cannot be used. Thread-safe.
+ * Provides mutual TLS between members, using the JDK's implementation. The certificate files are
+ * reloaded while the member runs. New certificates apply to new connections, and the previous ones
+ * stay in use if the new files are invalid. Thread-safe.
  */
 public final class Tls {
   private static final Logger log = LoggerFactory.getLogger(Tls.class);
@@ -55,17 +55,17 @@ public final class Tls {
   private String unfit = "";
 
   /**
-   * What is used now.
+   * The credentials and TLS contexts that are currently in use.
    *
-   * @param generation counts up with each renewal
+   * @param generation incremented at each certificate reload
    */
   private record Present(
       Credentials credentials, SslContext server, SslContext client, long generation) {}
 
   /**
-   * Reads the files.
+   * Loads the certificate, key and CA files.
    *
-   * @throws CredentialsException naming the file that cannot be used
+   * @throws CredentialsException if a file is unusable
    */
   Tls(TlsFiles files, MemberName self, NetCounters counters) throws CredentialsException {
     this.files = files;
@@ -93,7 +93,10 @@ public final class Tls {
               .clientAuth(ClientAuth.REQUIRE)
               .build(),
           common(SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
-              .endpointIdentificationAlgorithm(null) // netty 4.2 would look for a host name
+              .endpointIdentificationAlgorithm(
+                  null) // Disable Netty 4.2's host name verification, because certificates name
+                        // members and
+              // not hosts.
               .build(),
           generation);
     } catch (SSLException e) {
@@ -105,8 +108,8 @@ public final class Tls {
   }
 
   /**
-   * All that the JDK allows, ChaCha20 first: without Java's second compiler, which the daemon does
-   * without, AES takes five times as long.
+   * Returns the JDK's default cipher suites with ChaCha20 first. The daemon runs without the C2
+   * compiler, where AES takes five times as long.
    */
   private static List<String> ciphers() throws SSLException {
     try {
@@ -128,30 +131,32 @@ public final class Tls {
         .trustManager(credentials.trust());
   }
 
-  /** For a connection that somebody makes to us. */
+  /** Creates the TLS handler for an incoming connection. */
   ChannelHandler server(ByteBufAllocator allocator) {
     return present.server.newHandler(allocator, handshakes);
   }
 
   /**
-   * For a connection that we make. It carries no host name: whom a certificate is for is compared
-   * with the member, not with an address; and nothing is resumed.
+   * Creates the TLS handler for an outgoing connection. No host name is set, because the
+   * certificate is checked against the member name. This also prevents TLS session resumption.
    */
   ChannelHandler client(ByteBufAllocator allocator) {
     return present.client.newHandler(allocator, handshakes);
   }
 
-  /** Computes no more handshakes. */
+  /** Stops the thread that computes TLS handshakes. */
   void close() {
     handshakes.shutdownNow();
   }
 
-  /** Counts up with each renewal. */
+  /** Returns a counter that is incremented at each certificate reload. */
   long generation() {
     return present.generation;
   }
 
-  /** Looks whether the files have changed, and takes them if they are good. Reads files. */
+  /**
+   * Reloads the certificate files if they have changed and are valid. Performs blocking file I/O.
+   */
   synchronized void look() {
     exposure = files.exposure();
     String now = files.fingerprint();
@@ -168,7 +173,8 @@ public final class Tls {
           self,
           present.credentials.validUntil());
     } catch (CredentialsException e) {
-      // Files are replaced one after the other: what does not fit together is looked at once more.
+      // The certificate and key are replaced one after the other, so report a failure only if the
+      // same files fail twice.
       if (!now.equals(unfit)) {
         unfit = now;
         return;
@@ -182,7 +188,7 @@ public final class Tls {
     }
   }
 
-  /** What an operator should look at. */
+  /** Returns warnings about a failed reload, a world-readable key, or an expiring certificate. */
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>();
     String failed = failure;
@@ -204,9 +210,9 @@ public final class Tls {
   }
 
   /**
-   * Whom the other end's certificate names, once the handshake is done.
+   * Returns the member named in the peer's certificate. The TLS handshake must be complete.
    *
-   * @throws CertificateException if it names nobody, or a member of another cluster
+   * @throws CertificateException if the certificate names no member, or a member of another cluster
    */
   MemberName peer(Channel channel) throws CertificateException {
     MemberName named = MemberName.of(certificates(channel)[0]);
@@ -221,8 +227,8 @@ public final class Tls {
   }
 
   /**
-   * Why the other end's certificate, which was accepted once, would not be now: it has expired, or
-   * its CA is no longer trusted. Null if it would, or if there is no certificate yet.
+   * Returns why the peer's certificate is no longer valid, for example because it expired or its CA
+   * was removed. Returns null if it is still valid or the handshake is incomplete.
    */
   @Nullable String objection(Channel channel) {
     try {

@@ -8,22 +8,24 @@ import java.security.cert.CertificateException;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** Failures of TLS in words for people, which quote nothing of what was received. */
+/** Describes TLS failures for operators, without quoting any received bytes. */
 final class TlsFailure {
   private static final String ALERT = "Received fatal alert: ";
   private static final String ACCESS_DENIED = "access_denied";
 
-  /** A record of TLS 1.2 or 1.3 with that alert (RFC 8446, 6.2). */
+  /** A TLS 1.2 or 1.3 record with the fatal alert access_denied (RFC 8446, section 6.2). */
   private static final byte[] ACCESS_DENIED_RECORD = {21, 3, 3, 0, 2, 2, 49};
 
   private TlsFailure() {}
 
-  /** What somebody is told whose address is nobody's, before any handshake. */
+  /**
+   * Returns the TLS alert that is sent before any handshake to a peer whose address is not allowed.
+   */
   static ByteBuf accessDenied() {
     return Unpooled.wrappedBuffer(ACCESS_DENIED_RECORD);
   }
 
-  /** Whether we were told that. */
+  /** Returns whether the failure was caused by an access_denied alert from the peer. */
   static boolean isAccessDenied(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (String.valueOf(cause.getMessage()).endsWith(ALERT + ACCESS_DENIED)) {
@@ -33,14 +35,14 @@ final class TlsFailure {
     return false;
   }
 
-  /** What to say when nobody has failed, and the handshake is not done in time all the same. */
+  /** Returns the message for a TLS handshake that timed out. */
   static String late(long millis) {
     return "the TLS handshake did not complete within "
         + millis
         + " ms; one of the hosts or the network is slow";
   }
 
-  /** What failed, said of the other end: "it ...", or "the certificate of ...". */
+  /** Describes a TLS failure as a lower-case clause for use in a log message. */
   static String text(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       String known = known(cause);
@@ -76,7 +78,7 @@ final class TlsFailure {
     return null;
   }
 
-  /** Whether this is a failure of TLS at all. */
+  /** Returns whether the exception or one of its causes is a TLS error. */
   static boolean is(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof SSLException || cause instanceof NotSslRecordException) {

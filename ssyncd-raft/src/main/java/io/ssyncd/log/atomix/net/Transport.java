@@ -39,13 +39,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks members and answers them. It listens on this member's address and on no other. Thread-safe;
- * answers complete on network threads.
+ * Sends requests to other members and serves their requests. It listens only on this member's
+ * configured address. Thread-safe; responses complete on network threads.
  */
 public final class Transport {
   private static final Logger log = LoggerFactory.getLogger(Transport.class);
 
-  /** Bytes that may wait in one connection before it counts as full. */
+  /** The number of unsent bytes at which a connection stops accepting further messages. */
   private static final int FULL_BYTES = 4 * 1024 * 1024;
 
   private static final int THREADS = 2;
@@ -71,29 +71,29 @@ public final class Transport {
   private volatile @Nullable Channel server;
   private volatile @Nullable Introductions introductions;
 
-  /** With nobody but the members allowed to connect. */
+  /** Creates a plain-text transport that accepts connections only from the members' addresses. */
   public Transport(Identity identity, Reach reach) {
     this(identity, List.of(), reach);
   }
 
   /**
-   * In plain text.
+   * Creates a plain-text transport without authentication.
    *
-   * @param identity who we are, whom we know
-   * @param allow who may connect beside the members' own addresses
-   * @param reach {@link Reach#ALL} but in tests
+   * @param identity the local member and the initial member addresses
+   * @param allow address ranges that may connect in addition to the members' addresses
+   * @param reach {@link Reach#ALL} except in tests
    */
   public Transport(Identity identity, List<AddressRange> allow, Reach reach) {
     this(identity, allow, reach, new NetCounters(), Proofs.NONE);
   }
 
   /**
-   * In plain text, among members that share a key.
+   * Creates a plain-text transport that authenticates members with a shared key.
    *
-   * @param identity who we are, whom we know
-   * @param allow who may connect beside the members' own addresses
-   * @param key what members prove to each other that they hold
-   * @param reach {@link Reach#ALL} but in tests
+   * @param identity the local member and the initial member addresses
+   * @param allow address ranges that may connect in addition to the members' addresses
+   * @param key the shared key
+   * @param reach {@link Reach#ALL} except in tests
    */
   public static Transport keyed(
       Identity identity, List<AddressRange> allow, SharedKey key, Reach reach) {
@@ -101,7 +101,9 @@ public final class Transport {
   }
 
   @SuppressWarnings(
-      "deprecation") // netty 4.1, to which many programs are bound, has no other loops
+      "deprecation") // NioEventLoopGroup is deprecated in Netty 4.2, but its replacement is missing
+                     // in Netty 4.1,
+  // which many embedding programs use.
   private Transport(
       Identity identity,
       List<AddressRange> allow,
@@ -137,8 +139,8 @@ public final class Transport {
   }
 
   /**
-   * From now on these are the members: whoever is none of them is not heard, nor asked. This member
-   * need not be among them.
+   * Replaces the member list. Requests from and to non-members are rejected afterwards. The list
+   * need not contain the local member.
    */
   public synchronized void members(Map<String, Identity.Endpoint> now) {
     Map<String, Identity.Endpoint> before = directory.members();
@@ -170,30 +172,36 @@ public final class Transport {
     }
   }
 
-  /** Whether a member said last that the cluster we believe in is no more. */
+  /**
+   * Returns whether a peer's latest handshake response reported that this member's cluster no
+   * longer exists.
+   */
   public boolean gone() {
     return refusals.gone();
   }
 
-  /** A member that said last that we are none, with its words; null if there is none. */
+  /**
+   * Returns the message of a peer that last rejected this host as a non-member, or null if no peer
+   * did.
+   */
   public @Nullable String outside() {
     return refusals.any();
   }
 
-  /** Why a member is not connected to; null if it is, or is none. */
+  /** Returns why there is no connection to the member, or null if it is connected or unknown. */
   public @Nullable String failure(String member) {
     Outgoing its = outgoing.get(member);
     return its == null ? null : its.failure();
   }
 
   /**
-   * Over TLS.
+   * Creates a transport that uses mutual TLS.
    *
-   * @param identity who we are, whom we know
-   * @param allow who may connect beside the members' own addresses
-   * @param files our certificate, and whose we accept
-   * @param reach {@link Reach#ALL} but in tests
-   * @throws CredentialsException naming the file that cannot be used
+   * @param identity the local member and the initial member addresses
+   * @param allow address ranges that may connect in addition to the members' addresses
+   * @param files this member's certificate and key, and the trusted CAs
+   * @param reach {@link Reach#ALL} except in tests
+   * @throws CredentialsException if a file is unusable
    */
   public static Transport secured(
       Identity identity, List<AddressRange> allow, TlsFiles files, Reach reach)
@@ -205,9 +213,9 @@ public final class Transport {
   }
 
   /**
-   * Listens.
+   * Starts listening on this member's address.
    *
-   * @throws IOException if the address cannot be had; everything is closed then
+   * @throws IOException if the address cannot be bound; the transport is then stopped
    */
   public void start() throws IOException {
     Identity.Endpoint here = Objects.requireNonNull(identity.members().get(identity.self()));
@@ -237,7 +245,7 @@ public final class Transport {
               .channel();
     } catch (Exception e) {
       stop(Duration.ofSeconds(1));
-      // Netty throws checked exceptions unchecked.
+      // Netty rethrows checked exceptions without declaring them.
       if (e instanceof IOException known) {
         throw known;
       }
@@ -255,7 +263,8 @@ public final class Transport {
   }
 
   private void accept(Channel channel) {
-    // A pair hears strangers, who are refused once they have said who they are.
+    // In pair mode any host may send a join request, so the address check is deferred until the
+    // handshake.
     Welcome nobodys = introductions == null ? allowed.refusal(channel) : null;
     if (nobodys != null) {
       counters.notAllowed.increment();
@@ -284,7 +293,10 @@ public final class Transport {
         .install(channel);
   }
 
-  /** On the thread that may wait for files: are there new certificates, and is everybody's good? */
+  /**
+   * Reloads changed certificates, and closes connections whose peer certificate is no longer valid.
+   * Runs on the resolver thread, which may block on file I/O.
+   */
   private void look(Tls secured) {
     try {
       secured.look();
@@ -298,7 +310,7 @@ public final class Transport {
       }
       outgoing.values().forEach(each -> each.look(secured));
     } catch (RuntimeException e) {
-      // An exception would end the looking for good.
+      // Log the failure, and let the next scheduled check try again.
       log.error("The periodic check of the TLS certificates failed.", e);
     } finally {
       looking.set(false);
@@ -310,7 +322,8 @@ public final class Transport {
         loops.scheduleWithFixedDelay(
             () -> {
               if (!looking.compareAndSet(false, true)) {
-                // A name is being looked up for long: once is enough afterwards.
+                // The previous check is still pending, probably behind a slow DNS lookup, so do not
+                // queue another.
                 return;
               }
               try {
@@ -324,26 +337,28 @@ public final class Transport {
             TimeUnit.MILLISECONDS);
   }
 
-  /** Answers requests of this subject from now on. */
+  /** Registers the handler for incoming requests with this subject. */
   public void handle(String subject, RequestHandler handler) {
     handlers.put(subject, handler);
   }
 
-  /** Hears strangers from now on: until then they are refused as any who is no member. */
+  /** Starts accepting join requests from non-members, which are rejected until this is called. */
   public void introduce(Introductions to) {
     introductions = to;
   }
 
-  /** Answers no more requests of this subject. */
+  /** Removes the handler for incoming requests with this subject. */
   public void unhandle(String subject) {
     handlers.remove(subject);
   }
 
   /**
-   * Asks a member.
+   * Sends a request to a member.
    *
-   * @param timeout after it the answer is a {@link java.util.concurrent.TimeoutException}
-   * @return its answer; {@link java.net.ConnectException} if there is no connection to be had
+   * @param timeout the time after which the future fails with {@link
+   *     java.util.concurrent.TimeoutException}
+   * @return the response; fails with {@link java.net.ConnectException} if no connection can be
+   *     established
    */
   public CompletableFuture<byte[]> ask(
       String member, String subject, byte[] payload, Duration timeout) {
@@ -356,12 +371,12 @@ public final class Transport {
     return to.ask(subject, payload, timeout);
   }
 
-  /** How often bounds were reached. */
+  /** Returns the transport's event counters. */
   public NetCounters counters() {
     return counters;
   }
 
-  /** What an operator should look at. */
+  /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
     if (outgoing.values().stream().anyMatch(Outgoing::isBlockedByLoopback)) {
@@ -374,7 +389,7 @@ public final class Transport {
     return all;
   }
 
-  /** Returns the address and port that were really bound, or null before {@link #start}. */
+  /** Returns the bound address and port, or null before {@link #start}. */
   public @Nullable String boundAddress() {
     Channel listening = server;
     return listening != null && listening.localAddress() instanceof InetSocketAddress at
@@ -382,7 +397,10 @@ public final class Transport {
         : null;
   }
 
-  /** Closes every connection and the port; waits for the threads for at most this long. */
+  /**
+   * Closes the listening port and all connections, and waits up to the timeout for the network
+   * threads to stop.
+   */
   public void stop(Duration timeout) {
     handlers.clear();
     Channel listening = server;

@@ -18,8 +18,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Introduces a host to whoever listens at an address, before it runs a log of its own; see {@link
- * Introductions}. One connection, one request, one answer; blocks, for some seconds at most.
+ * Sends one join request over a short-lived connection, before this host runs its own Raft log. See
+ * {@link Introductions} for the server side. A call blocks for at most a few seconds.
  */
 public final class Visit {
   private static final int CONNECT_MILLIS = 1000;
@@ -29,16 +29,16 @@ public final class Visit {
   private Visit() {}
 
   /**
-   * Asks.
+   * Sends a join request and waits for the response.
    *
-   * @param name how this host calls itself
-   * @param from its own address
-   * @param to where somebody listens
-   * @param key what both have to hold
-   * @param request what it says of itself
-   * @return what it is answered
-   * @throws IOException if nobody is there, or it does not talk to us, or is not who holds the key;
-   *     says what an operator should know
+   * @param name this host's name
+   * @param from this host's source address
+   * @param to the address of a running member
+   * @param key the shared key that both hosts must have, if any
+   * @param request the encoded join request
+   * @return the encoded response
+   * @throws IOException if the peer is unreachable, rejects the connection or fails authentication;
+   *     the message is suitable for an operator
    */
   public static byte[] ask(
       String name, InetAddress from, InetSocketAddress to, Optional<SharedKey> key, byte[] request)

@@ -4,11 +4,12 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 
 /**
- * The answer to a {@link Hello}: {@code length(2) magic(4) version(1) code(1) text(1+n)}.
+ * The response to a {@link Hello}, encoded as {@code length(2) magic(4) version(1) code(1)
+ * text(1+n)}.
  *
- * @param code 0 for welcome, 1 for refused, 2 for refused because the asker is no member, 3 for
- *     refused because its cluster has ended
- * @param text why refused, for people
+ * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
+ *     requester's cluster no longer exists
+ * @param text the reason for a rejection, for the operator
  */
 record Welcome(int code, String text) {
   static final Welcome OK = new Welcome(0, "");
@@ -25,12 +26,14 @@ record Welcome(int code, String text) {
     return new Welcome(3, why);
   }
 
-  /** Whether the asker was refused because the cluster it believes in is no more. */
+  /**
+   * Returns whether the handshake was rejected because the requester's cluster no longer exists.
+   */
   boolean toGone() {
     return code == 3;
   }
 
-  /** Whether the asker was refused because it is no member (yet, or any more). */
+  /** Returns whether the handshake was rejected because the requester is not a member. */
   boolean toStranger() {
     return code == 2;
   }

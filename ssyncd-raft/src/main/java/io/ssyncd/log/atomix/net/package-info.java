@@ -1,10 +1,12 @@
 /**
- * Requests and answers between members over TCP: one connection a direction, a greeting that says
- * who speaks to whom in which cluster, frames of bounded size, and a time-out for everything. It
- * stands where Atomix' own messaging stood, which resolves names backwards on its network threads,
- * waits for ever for a greeting that does not come, keeps a dead connection as long as TCP does,
- * and takes a frame of any length from anybody. With TLS both ends show a certificate, and it names
- * the member that speaks.
+ * Carries requests and responses between members over TCP. Start with {@link
+ * io.ssyncd.log.atomix.net.Transport}. Each direction has its own connection, which opens with a
+ * handshake that names the cluster and both members. Frames have a bounded size, and every
+ * operation has a timeout.
+ *
+ * <p>This package replaces Atomix's messaging, which does reverse DNS lookups on network threads,
+ * has no handshake timeout, leaves dead connections to TCP, and accepts frames of any size from any
+ * host. With TLS, both ends present a certificate that names the member.
  *
  * <p>Connections with TLS follow these rules:
  *
